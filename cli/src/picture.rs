@@ -103,7 +103,7 @@ impl Pictures {
         }
         let plan = &shown.saved.plan;
         let trace = Trace::of(system, plan)?;
-        let trace = Trace { explanation: explanation::of(system, shown), ..trace };
+        let trace = explanation::add_to(trace, system, shown);
         self.write_with(&trace, || match against.against.as_deref() {
             None => Ok(html::timeline(&trace)),
             Some(NEAREST) => beside_the_nearest(system, plan, &trace),

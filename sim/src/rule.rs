@@ -6,4 +6,6 @@
 #[doc(inline)]
 pub use holdover_harness::rule::Conformance;
 #[doc(inline)]
-pub use holdover_harness::rule::{Broken, Demand, Invariants, KnownFailure, Rule, Rules, holds};
+pub use holdover_harness::rule::{
+    Broken, Demand, Explanation, Invariants, KnownFailure, Rule, Rules, holds,
+};

@@ -211,11 +211,9 @@ fn a_plan_without_its_site_or_rule_is_stale() {
 
 #[test]
 fn a_removed_rule_is_not_mistaken_for_an_assertion_of_a_host() {
-    for (explanation, status) in
-        [("on retry: twice", PlanStatus::Stale), ("on bank-1: twice", PlanStatus::Fixed)]
-    {
+    for (host, status) in [("retry", PlanStatus::Stale), ("bank-1", PlanStatus::Fixed)] {
         let mut saved = BROKEN.saved();
-        saved.expected.explanation = explanation.into();
+        saved.expected.reported_by = Some(host.into());
         assert_eq!(Shop { rule: "other", deduplicates: true, ..BROKEN }.status(saved).0, status);
     }
 }

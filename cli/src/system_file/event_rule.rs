@@ -169,17 +169,13 @@ fn is_less(one: &str, other: &str) -> bool {
     }
 }
 
-fn broken(rule: &str, explanation: String) -> Broken {
-    Broken { rule: rule.into(), host: None, explanation, subject: Box::default() }
-}
-
 impl Judge for Checker {
     fn sees(&mut self, record: &Record) -> Result<(), Broken> {
         self.is_exercised = self.is_exercised || self.rule.is_exercised_by(record);
         match self.check(record) {
             Ok(None) => Ok(()),
-            Ok(Some(violation)) => Err(broken(&self.rule.name, violation)),
-            Err(problem) => Err(broken(
+            Ok(Some(violation)) => Err(Broken::new(&self.rule.name, violation)),
+            Err(problem) => Err(Broken::new(
                 EVIDENCE_IS_WHOLE,
                 format!("cannot check {}: {problem}", self.rule.name),
             )),
@@ -190,7 +186,10 @@ impl Judge for Checker {
         match (&self.rule.form, self.last.keys().next()) {
             (Form::Eventually { then }, Some(key)) => {
                 let subject = self.rule.subject(key);
-                Err(broken(&self.rule.name, format!("{subject} was never followed by `{then}`")))
+                Err(Broken::new(
+                    &self.rule.name,
+                    format!("{subject} was never followed by `{then}`"),
+                ))
             }
             _ => Ok(()),
         }

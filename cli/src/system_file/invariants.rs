@@ -155,12 +155,9 @@ fn is_about(doubt: &Doubt, finding: &Finding) -> bool {
 fn broken(finding: &Finding) -> Broken {
     let doubt =
         if finding.verdict == Verdict::Broken { "" } else { ", or an event was not printed" };
-    Broken {
-        rule: finding.invariant.as_str().into(),
-        host: None,
-        explanation: format!("{}{doubt}", finding.explanation),
-        subject: Box::new(finding.subject.clone()),
-    }
+    let explanation = format!("{}{doubt}", finding.explanation);
+    let subject = Box::new(finding.subject.clone());
+    Broken { subject, ..Broken::new(finding.invariant.as_str(), explanation) }
 }
 
 /// Built-in events as log lines in one global order.

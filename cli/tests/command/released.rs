@@ -142,6 +142,7 @@ fn format_2_plans_lose_nothing() {
         new_kinds.sort_unstable();
         assert_eq!(new_kinds, kinds, "{name}");
         expected["roles"] = roles.into();
+        assert_eq!(expected.remove("explanation").unwrap(), saved.expected.explanation.to_string());
         assert_keeps(&json!(saved.expected), &old["expected"], &name);
 
         let new = json!(saved);
@@ -217,7 +218,9 @@ fn format_1_plans_lose_nothing() {
         }
         assert_eq!(work["design"]["name"], saved.system);
         plan.insert("work".into(), work);
-        old["expected"].as_object_mut().unwrap().remove("plan_sha256");
+        let expected = old["expected"].as_object_mut().unwrap();
+        expected.remove("plan_sha256");
+        assert_eq!(expected.remove("explanation").unwrap(), saved.expected.explanation.to_string());
         assert_keeps(&json!(saved.plan.of::<Work>().unwrap()), &old["plan"], &saved.system);
         assert_keeps(&json!(saved.expected), &old["expected"], &saved.system);
     }
@@ -370,6 +373,21 @@ fn format_1_traces_lose_nothing() {
         assert_keeps(&trace.to_json().parse().unwrap(), &old, name);
         assert_eq!(Trace::from_json("", &trace.to_json()).unwrap(), trace);
     }
+}
+
+#[test]
+fn the_explanations_of_plans_and_traces_get_their_parts() {
+    let trace = Trace::from_json("", &read(sample("46d47f6c/trace.json"))).unwrap();
+    assert_eq!((trace.steps.len(), trace.notes.len()), (4, 1));
+    assert!(trace.steps[1].starts_with("worker-1 stalled"), "{:?}", trace.steps);
+
+    let parts = trace.found.unwrap().parts;
+    assert!(parts.consequence.ends_with("after it had been replaced:"), "{parts:?}");
+    assert_eq!(parts.steps[0], "worker-1 claimed a job with `POST /claim` to web");
+    let lists = [&parts.evidence, &parts.steps, &parts.further_evidence, &parts.remedies];
+    assert_eq!(lists.map(Vec::len), [0, 3, 2, 2]);
+    let saved = SavedPlan::load(&sample("46d47f6c/jobs/seeds/claimed.toml")).unwrap();
+    assert_eq!(saved.expected.explanation, parts);
 }
 
 #[test]

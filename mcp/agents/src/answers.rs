@@ -211,11 +211,11 @@ impl Judge for OwnAnswer {
                 }
                 let result = self.check(call, answer, &response.text);
                 *self.checked.entry(call.tool.clone()).or_default() |= result != Ok(false);
-                result.map_err(|(_, wrong)| Broken {
-                    rule: OWN_ANSWER.into(),
-                    host: None,
-                    explanation: format!("{name} requested {call}, but the response {wrong}"),
-                    subject: Box::default(),
+                result.map_err(|(_, wrong)| {
+                    Broken::new(
+                        OWN_ANSWER,
+                        format!("{name} requested {call}, but the response {wrong}"),
+                    )
                 })?;
             }
             _ => {}

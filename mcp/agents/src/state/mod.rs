@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use holdover::fault::FaultKind;
 use holdover::world::{Record, World};
-use holdover_harness::rule::{Absence, Broken, Demand, Judge, with_remedies};
+use holdover_harness::rule::{self, Absence, Broken, Demand, Judge, with_remedies};
 use serde_json::Value;
 
 use crate::advice;
@@ -124,11 +124,14 @@ impl StateCheck {
         reads
     }
 
-    fn repeated(&self, entry: &Entry, evidence: &str) -> (&'static str, String) {
+    fn repeated(&self, entry: &Entry, evidence: &str) -> (&'static str, rule::Explanation) {
         let (id, call) = (entry.exchange.id, &entry.exchange.call);
         let repeat = format!("{id} requested {call}, which took effect more than once");
         if let Some(promise) = self.tool_of(entry).and_then(Tool::retry_promise) {
-            return (DONE_ONCE, format!("{repeat}, although the tool {promise}. {evidence}"));
+            return (
+                DONE_ONCE,
+                format!("{repeat}, although the tool {promise}. {evidence}").into(),
+            );
         }
         let problem = format!("{repeat}: {} is unsafe to retry. {evidence}", call.tool);
         let others = advice::also_unsafe(&self.survey, &self.listing, &call.tool);
@@ -257,18 +260,13 @@ impl Judge for StateCheck {
             }
             Explanation::None(difference) => {
                 let (observed, evidence) = (&observed[difference.read].text, evidence(&difference));
-                (Err((DONE_ONCE, self.unexplained(&difference, observed, &evidence))), true)
+                (Err((DONE_ONCE, self.unexplained(&difference, observed, &evidence).into())), true)
             }
         };
         let checked =
             entries.iter().filter(|one| is_compared && one.is_acknowledged && changes_state(one));
         self.compared = checked.map(|entry| entry.exchange.call.tool.clone()).collect();
-        result.map_err(|(rule, explanation)| Broken {
-            rule: rule.into(),
-            host: None,
-            explanation,
-            subject: Box::default(),
-        })
+        result.map_err(|(rule, explanation)| Broken::new(rule, explanation))
     }
 
     fn heard(&self) -> Vec<(String, bool)> {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use holdover::time::sleep;
 use holdover::world::{Record, World};
-use holdover_harness::rule::{Absence, Broken, Demand, Judge, with_remedies};
+use holdover_harness::rule::{Absence, Broken, Demand, Explanation, Judge, with_remedies};
 use holdover_harness::stand_in::{DefaultRule, Fate, Offer, Write};
 use holdover_history::check::Complaint;
 use holdover_history::rules::marked::{self, Comparison, Experiments, Loss, Mark, Overwrite};
@@ -90,8 +90,8 @@ impl Experiments<CallId> for Courses<'_> {
     }
 }
 
-fn broken(rule: &str, explanation: String) -> Broken {
-    Broken { rule: rule.into(), host: None, explanation, subject: Box::default() }
+fn broken(rule: &str, explanation: Explanation) -> Broken {
+    Broken::new(rule, explanation)
 }
 
 impl OutsideCheck {
@@ -373,7 +373,12 @@ impl Judge for OutsideCheck {
         let mut doubts = Vec::new();
         for Account { rule, problem, remedies, guess } in accounts {
             if guess.is_some() {
-                doubts.push(Complaint { rule: rule.into(), explanation: problem, guess });
+                doubts.push(Complaint {
+                    rule: rule.into(),
+                    explanation: problem,
+                    remedies: Vec::new(),
+                    guess,
+                });
             } else {
                 let remedies: Vec<_> = remedies.iter().map(String::as_str).collect();
                 violations.push(broken(rule, with_remedies(&problem, &remedies)));

@@ -278,8 +278,7 @@ impl Acceptance {
         }
         let found = first.finding.as_ref().map_or("a failing row", Finding::class);
         let explanation = format!("the run with {found} differs from its repetition. {advice}");
-        let broken =
-            Broken { rule: "repeatable".into(), host: None, explanation, subject: Box::default() };
+        let broken = Broken::new("repeatable", explanation);
         Ok(Outcome { finding: Some(Finding::Broken(broken)), ..second })
     }
 

@@ -10,6 +10,7 @@ pub(crate) mod data;
 #[doc(hidden)]
 pub mod directory;
 pub(crate) mod edit;
+mod expected;
 mod file;
 mod format_1;
 pub(crate) mod format_2;
@@ -30,10 +31,11 @@ use serde_json::Value;
 pub use crate::wire::role_of;
 pub use class::{Class, NOTHING};
 pub use data::as_data;
+pub use expected::Expected;
 pub use file::PLAN_BYTES_MAX;
 pub use misfit::Misfit;
 pub(crate) use saved::FORMAT;
-pub use saved::{Expected, SavedPlan};
+pub use saved::SavedPlan;
 pub use start_ups::StartUps;
 
 use crate::fault::PlannedFault;

@@ -10,8 +10,8 @@ use toml::de::{DeTable, Deserializer};
 
 use super::provenance::Provenance;
 use super::writer::{self, AS_JSON, escape_layout};
-use super::{Class, NOTHING, Plan, PlanError, file, format_1, format_2, handwritten};
-use crate::fault::FaultKind;
+use super::{Class, Expected, NOTHING, Plan, PlanError, file, format_1, format_2, handwritten};
+use crate::rule::Explanation;
 
 /// The format that this version writes.
 pub(crate) const FORMAT: u32 = 3;
@@ -38,32 +38,6 @@ pub struct SavedPlan {
     pub expected: Expected,
 }
 
-/// The result that a plan produced when it was saved.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Expected {
-    /// The name of the broken rule, another finding such as `panic`, or `none`.
-    pub finding: String,
-    /// The kinds of fault in the plan.
-    #[serde(default)]
-    pub fault_kinds: BTreeSet<FaultKind>,
-    /// The roles that the faults affect.
-    #[serde(default)]
-    pub roles: BTreeSet<String>,
-    /// A one-sentence description of the finding.
-    pub explanation: String,
-    /// The numbers of the faults whose triggers did not occur, counted from 1.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub not_injected: BTreeSet<usize>,
-    /// The version of holdover that ran the plan.
-    pub version: String,
-    /// A checksum of the plan, to detect damage. Remove it to replay an edited plan.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub plan_sha256: Option<String>,
-    /// The run's digest. It is the last key, so a truncated file is always detected.
-    pub digest: String,
-}
-
 impl SavedPlan {
     /// Combines a plan with its result. `told` describes the plan in the file's opening comment.
     pub fn new(
@@ -71,7 +45,7 @@ impl SavedPlan {
         told: &str,
         plan: Plan,
         finding: &str,
-        explanation: &str,
+        explanation: impl Into<Explanation>,
         digest: [u8; 32],
     ) -> Self {
         let Class { finding, faults: fault_kinds, roles } = Class::new(finding, &plan);
@@ -79,13 +53,14 @@ impl SavedPlan {
             finding,
             fault_kinds,
             roles,
-            explanation: without_layout(explanation),
+            reported_by: None,
+            explanation: explanation.into().rewritten(without_layout),
             not_injected: BTreeSet::new(),
             version: env!("CARGO_PKG_VERSION").into(),
             plan_sha256: Some(plan_hash(&plan)),
             digest: hex::encode(digest),
         };
-        let explained = match &*expected.explanation {
+        let explained = match &*expected.explanation.to_string() {
             "" => String::new(),
             explanation => format!("{explanation}\n"),
         };
@@ -111,7 +86,7 @@ impl SavedPlan {
             format!("\nformat = {FORMAT}\nsystem = {}\n", writer::inline(&self.system)),
             writer::plan(&self.plan),
             writer::provenance(&self.provenance),
-            writer::table("expected", &self.expected).unwrap_or_default(),
+            writer::expected(&self.expected),
         ];
         told.chain([escape_layout(&document.concat())]).collect()
     }
@@ -146,6 +121,7 @@ impl SavedPlan {
             format_2::migrate_plan(plan).map_err(|problem| malformed(&problem))?;
             format_2::migrate_roles(&mut expected.fault_kinds, &mut expected.roles);
             format_2::notes::migrate(told, provenance, &mut expected.not_injected);
+            expected.reported_by = format_2::explanation::reporting_host(&expected.explanation);
             expected.plan_sha256 = has_checksum.then(|| plan_hash(plan));
         }
         Ok(saved)
@@ -246,17 +222,6 @@ impl SavedPlan {
     pub(crate) fn with_plan(mut self, plan: Plan) -> Self {
         self.expected.plan_sha256 = Some(plan_hash(&plan));
         Self { plan, ..self }
-    }
-}
-
-impl Expected {
-    /// Returns the class of the saved result.
-    pub fn class(&self) -> Class {
-        Class {
-            finding: self.finding.clone(),
-            faults: self.fault_kinds.clone(),
-            roles: self.roles.clone(),
-        }
     }
 }
 
@@ -486,6 +451,21 @@ mod tests {
         }
         let line = r#"fault.proxy.http-error-before = { from = "FROM", to = "TO", status = 904 }"#;
         assert!(text.contains(line), "{text}");
+    }
+
+    #[test]
+    fn every_part_of_the_result_survives_the_file() {
+        let mut explanation =
+            crate::rule::with_remedies("7 is \"lost\":\n  a", &["Retry.", "Or not."])
+                .with_steps(vec!["ann\npaid".into()])
+                .with_evidence("\n  b");
+        explanation.addenda.push(crate::rule::explanation::Addendum::AfterSkip("to 2 h".into()));
+        let mut saved = saved("shop", json!(1));
+        let (reported_by, not_injected) = (Some("bank".into()), [1].into());
+        saved.expected = Expected { reported_by, explanation, not_injected, ..saved.expected };
+        let text = saved.to_toml();
+        assert_eq!(SavedPlan::from_toml("", &text).unwrap(), saved);
+        assert!(text.lines().last().unwrap().starts_with("digest = "), "{text}");
     }
 
     #[test]

@@ -9,8 +9,9 @@ use toml::de::{DeTable, DeValue};
 use toml::ser::ValueSerializer;
 
 use super::provenance::Provenance;
-use super::{Plan, StartUps};
+use super::{Expected, Plan, StartUps};
 use crate::random::Seed;
+use crate::rule::Explanation;
 use crate::world::{LinkProfile, Order};
 
 /// The prefix of a workload that is embedded as JSON because TOML cannot represent it.
@@ -37,7 +38,7 @@ struct Settings {
 type Data<'a> = &'a dyn erased_serde::Serialize;
 
 /// A table at the top of the document, after an empty line. `None` if TOML cannot represent it.
-pub(super) fn table(name: &str, data: Data<'_>) -> Option<String> {
+fn table(name: &str, data: Data<'_>) -> Option<String> {
     let text = toml::to_string(&std::collections::BTreeMap::from([(name, data)])).ok()?;
     Some(format!("\n{text}"))
 }
@@ -76,14 +77,52 @@ pub(super) fn provenance(provenance: &Provenance) -> String {
             let _ = writeln!(text, "{key} = {}", inline(value));
         }
     }
-    if provenance.has_programs() {
-        text.push_str("programs = [\n");
-        for program in &provenance.programs {
-            let _ = writeln!(text, "    {},", inline(program));
-        }
-        text.push_str("]\n");
+    text + &list("programs", &provenance.programs)
+}
+
+/// The table `expected`. The explanation has dotted keys, because a table of its own would follow the digest.
+pub(super) fn expected(expected: &Expected) -> String {
+    let Expected {
+        finding,
+        fault_kinds,
+        roles,
+        reported_by,
+        explanation,
+        not_injected,
+        version,
+        plan_sha256,
+        digest,
+    } = expected;
+    let Explanation { consequence, evidence, steps, further_evidence, remedies, addenda } =
+        explanation;
+    let entry = |key: &str, value: Data<'_>| format!("{key} = {}\n", inline(value));
+    [
+        "\n[expected]\n".into(),
+        entry("finding", finding),
+        entry("fault_kinds", fault_kinds),
+        entry("roles", roles),
+        reported_by.as_ref().map_or_default(|host| entry("reported_by", host)),
+        entry("explanation.consequence", consequence),
+        list("explanation.evidence", evidence),
+        list("explanation.steps", steps),
+        list("explanation.further_evidence", further_evidence),
+        list("explanation.remedies", remedies),
+        list("explanation.addenda", addenda),
+        if not_injected.is_empty() { String::new() } else { entry("not_injected", not_injected) },
+        entry("version", version),
+        plan_sha256.as_ref().map_or_default(|checksum| entry("plan_sha256", checksum)),
+        entry("digest", digest),
+    ]
+    .concat()
+}
+
+/// An array with a line for each item, or nothing if it is empty.
+fn list(key: &str, items: impl IntoIterator<Item: Serialize>) -> String {
+    let lines: Vec<_> = items.into_iter().map(|item| format!("    {},\n", inline(&item))).collect();
+    if lines.is_empty() {
+        return String::new();
     }
-    text
+    format!("{key} = [\n{}]\n", lines.concat())
 }
 
 pub(super) fn inline(data: Data<'_>) -> String {

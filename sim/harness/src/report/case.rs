@@ -314,7 +314,7 @@ fn of_replay(replay: &ReplayRecord, is_right: bool) -> Case {
         _ => Came::Passed,
     };
     let name = file.file_stem().unwrap_or_default().to_string_lossy();
-    Case::new(&format!("{system}.saved-plans"), &name, &expected.explanation, came)
+    Case::new(&format!("{system}.saved-plans"), &name, &expected.explanation.to_string(), came)
 }
 
 /// The cases of an acceptance table: its rows and the system's rules.

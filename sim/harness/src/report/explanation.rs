@@ -21,16 +21,30 @@ const HANG_AFTER: Duration = Duration::from_secs(5);
 /// Explains a failure, one sentence per element, without repeating [`Finding::explanation`]. The
 /// first sentences are numbered steps. Empty if the run passed.
 pub fn of(system: &AnySystem, shown: &Shown) -> Vec<String> {
+    let (steps, notes) = steps_and_notes(system, shown);
+    sentences(&steps, &notes)
+}
+
+/// Gives the trace of a run the explanation of its failure.
+pub fn add_to(trace: Trace, system: &AnySystem, shown: &Shown) -> Trace {
+    let (steps, notes) = steps_and_notes(system, shown);
+    Trace { explanation: sentences(&steps, &notes), steps, notes, ..trace }
+}
+
+fn steps_and_notes(system: &AnySystem, shown: &Shown) -> (Vec<String>, Vec<String>) {
     if shown.run.finding.is_none() {
-        return Vec::new();
+        return (Vec::new(), Vec::new());
     }
     let Analysis { steps, notes, statement, advice, transcript, .. } =
         &*Analysis::of(system, shown);
-    let steps =
-        (1..).zip(steps).map(|(number, step)| format!("{number}. {}", step.replace('\n', " ")));
-    steps
-        .chain(notes.iter().chain(statement).chain(advice).chain(&transcript.stuck).cloned())
-        .collect()
+    let steps = steps.iter().map(|step| step.replace('\n', " "));
+    let notes = notes.iter().chain(statement).chain(advice).chain(&transcript.stuck);
+    (steps.collect(), notes.cloned().collect())
+}
+
+fn sentences(steps: &[String], notes: &[String]) -> Vec<String> {
+    let steps = (1..).zip(steps).map(|(number, step)| format!("{number}. {step}"));
+    steps.chain(notes.iter().cloned()).collect()
 }
 
 /// The line of a failure that is likeliest to need a change.
@@ -54,7 +68,7 @@ pub(crate) fn trace(sweep: &Sweep, shown: &Shown) -> Result<Trace, PlanError> {
         Trace::prepared(&sweep.system, &shown.saved.plan, sweep.hang_after, move |world| {
             hosts(world, &plan);
         })?;
-    Ok(Trace { explanation: of(&sweep.system, shown), ..trace })
+    Ok(add_to(trace, &sweep.system, shown))
 }
 
 /// The parts of a report that take further runs. The terminal, JUnit and HTML reports share them.

@@ -16,7 +16,7 @@ use super::transcript::{EvidenceCall, Transcript};
 use crate::count::counted;
 use crate::fault::{Fault, GoneFault, ProxyFaultKind, Trigger};
 use crate::plan::Plan;
-use crate::rule::account::{Account, StepPlace};
+use crate::rule::explanation::StepPlace;
 use crate::run::staged::{is_race, is_staging, is_takeover};
 use crate::run::{Finding, Run};
 use crate::stand_in::DefaultRule;
@@ -225,14 +225,13 @@ impl<'a> Narrative<'a> {
 
     /// The steps that the rule has listed in its explanation.
     fn listed_steps(&self, told: &mut BTreeSet<usize>) -> Vec<Step<'a>> {
-        let explanation = self.finding.explanation();
         let conversation = self.transcript.conversation.as_ref();
         let mut steps = Vec::new();
         let mut earlier_ns = 0;
-        for (index, text) in Account::of(&explanation).steps.into_iter().enumerate() {
+        for (index, text) in self.finding.parts().steps.into_iter().enumerate() {
             let Some((listed, conversation)) = self.transcript.steps.get(index).zip(conversation)
             else {
-                steps.push(Step::new(LAST_NS, text.into()));
+                steps.push(Step::new(LAST_NS, text));
                 continue;
             };
             let line = listed.line.as_ref();
@@ -245,13 +244,13 @@ impl<'a> Narrative<'a> {
                     );
                 }
                 StepPlace::Last | StepPlace::Occurrences => {
-                    steps.push(Step::new(LAST_NS, text.into()).with_line(line));
+                    steps.push(Step::new(LAST_NS, text).with_line(line));
                 }
                 StepPlace::Request { .. } | StepPlace::Earlier => {
                     let sent_ns =
                         listed.calls.first().map(|call| conversation.calls[*call].sent_ns);
                     earlier_ns = earlier_ns.max(sent_ns.unwrap_or(0));
-                    steps.push(Step::new(earlier_ns, text.into()).with_line(line));
+                    steps.push(Step::new(earlier_ns, text).with_line(line));
                 }
             }
         }

@@ -18,7 +18,7 @@ use crate::report::summary::notes;
 use crate::report::transcript::Transcript;
 use crate::report::{Page, questions, timeline};
 use crate::rule::Demand;
-use crate::rule::account::Account;
+use crate::rule::Explanation;
 use crate::rule::witness::Witnesses;
 use crate::run::{FailureSite, Finding};
 use crate::search::Origin;
@@ -119,8 +119,8 @@ impl Results {
         let details = if class.is_explained {
             story.into()
         } else {
-            let Account { steps, remedies, .. } = Account::of(&class.expected.explanation);
-            steps_section(&steps, &[], page) + &remedy_section(&remedies, page) + story
+            let Explanation { steps, remedies, .. } = &class.expected.explanation;
+            steps_section(steps, &[], page) + &remedy_section(remedies, page) + story
         };
         failure_report(&class.expected, class.origin, &remark, &details, again, page)
     }
@@ -200,7 +200,7 @@ pub(super) fn finding_report(
     finding: &Finding,
     page: Page,
 ) -> String {
-    consequence(finding.class(), &finding.explanation(), page) + &run_details(system, shown, page)
+    consequence(finding.class(), &finding.parts(), page) + &run_details(system, shown, page)
 }
 
 /// The records of saved plans. Each that has failed again has its report and source line, which cost a run.
@@ -232,13 +232,13 @@ fn failure_report(
 }
 
 /// The first section of a failure's report: what is wrong, and the evidence.
-fn consequence(rule: &str, explanation: &str, page: Page) -> String {
-    let Account { consequence, evidence, .. } = Account::of(explanation);
+fn consequence(rule: &str, explanation: &Explanation, page: Page) -> String {
+    let (consequence, evidence) = explanation.head();
     let failed = page.ink(Ink::Finding, "FAILED");
     // Colour after wrapping, because wrapping escapes control characters.
     let head =
         page.paragraph("", &format!("FAILED {rule}: {consequence}")).replacen("FAILED", &failed, 1);
-    format!("{head}{}\n", page.lines(&evidence.join("\n")))
+    format!("{head}{}\n", page.lines(&evidence))
 }
 
 fn steps_section(steps: &[impl AsRef<str>], notes: &[String], page: Page) -> String {
@@ -247,7 +247,7 @@ fn steps_section(steps: &[impl AsRef<str>], notes: &[String], page: Page) -> Str
     section("what happened", steps.chain(notes.iter().map(|note| page.paragraph("  ", note))))
 }
 
-fn remedy_section(remedies: &[&str], page: Page) -> String {
+fn remedy_section(remedies: &[String], page: Page) -> String {
     let marker = if remedies.len() > 1 { "  - " } else { "  " };
     section("how to fix it", remedies.iter().map(|remedy| page.item(marker, remedy)))
 }
@@ -273,9 +273,8 @@ fn run_details(system: &AnySystem, shown: &Shown, page: Page) -> String {
     let Analysis { evidence, transcript, steps, notes, statement, advice } =
         &*Analysis::of(system, shown);
     let finding = shown.run.finding.as_ref();
-    let explanation = finding.map_or_default(Finding::explanation);
-    let mut remedies = Account::of(&explanation).remedies;
-    remedies.extend(advice.iter().map(String::as_str));
+    let explanation = finding.map_or_default(Finding::parts);
+    let remedies = [&explanation.remedies[..], advice].concat();
     let stuck = transcript.stuck.iter().map(|line| page.lines(&indented(line)));
     let story = steps_section(steps, notes, page)
         + &section("stuck", stuck)

@@ -3,7 +3,7 @@
 
 use super::stuck::Standstill;
 use crate::plan::Plan;
-use crate::rule::account::StepPlace;
+use crate::rule::explanation::StepPlace;
 use crate::run::located::Located;
 use crate::run::staged::is_staging;
 use crate::run::{Finding, Run, WorkStep, watchdog};

@@ -119,16 +119,17 @@ fn deviation(event: &Event, explanation: String) -> Broken {
         operations: event.operation_id().cloned().into_iter().collect(),
         intents: event.intent_hash().into_iter().collect(),
     };
-    Broken { rule: AS_DESIGNED.into(), host: None, explanation, subject: Box::new(subject) }
+    Broken { subject: Box::new(subject), ..Broken::new(AS_DESIGNED, explanation) }
 }
 
 /// Restates an invariant's violation as one of this rule.
-fn broken_guarantee(broken: Broken) -> Broken {
+fn broken_guarantee(mut broken: Broken) -> Broken {
     if broken.rule == EVIDENCE_IS_WHOLE {
         return broken;
     }
-    let explanation = format!("the design guarantees {}, but {}", broken.rule, broken.explanation);
-    Broken { rule: AS_DESIGNED.into(), explanation, ..broken }
+    let guarantee = format!("the design guarantees {}, but ", broken.rule);
+    broken.explanation.consequence.insert_str(0, &guarantee);
+    Broken { rule: AS_DESIGNED.into(), ..broken }
 }
 
 impl Judge for Conformance {

@@ -84,7 +84,7 @@ impl Rules {
         records.iter().try_for_each(|record| self.sees(&revealed(record))).ok()?;
         let (mut open, secrets) = (self.open_goals(), secrets_of(records));
         for goal in &mut open {
-            goal.explanation = secrets.mask_displayed(&goal.explanation);
+            *goal.explanation = goal.explanation.rewritten(|text| secrets.mask_displayed(text));
         }
         Some(open)
     }
@@ -142,7 +142,8 @@ fn secrets_of(records: &[Record]) -> Secrets {
 
 /// A run's finding is masked.
 fn is_same(one: &Broken, other: &Broken, secrets: &Secrets) -> bool {
-    let shown = |broken: &Broken| secrets.mask_displayed(broken.own_explanation());
+    let shown =
+        |broken: &Broken| broken.own_explanation().rewritten(|text| secrets.mask_displayed(text));
     one.rule == other.rule && shown(one) == shown(other)
 }
 

@@ -160,12 +160,8 @@ impl Judge for Invariants {
             .map(|lacking| format!("{} emitted {kind} without {lacking}", record.host));
         let unsaid = record.unsaid.as_ref().and_then(|unsaid| self.misses(kind, unsaid));
         if let Some(explanation) = lacking.or(unsaid) {
-            return Err(Broken {
-                rule: EVIDENCE_IS_WHOLE.into(),
-                host: Some(record.host.to_string()),
-                explanation,
-                subject: Box::default(),
-            });
+            let host = Some(record.host.to_string());
+            return Err(Broken { host, ..Broken::new(EVIDENCE_IS_WHOLE, explanation) });
         }
         self.judge(record.sequence, event)
     }
@@ -267,8 +263,7 @@ impl Judge for Invariants {
 
 impl From<Violation> for Broken {
     fn from(Violation { invariant, explanation, subject }: Violation) -> Self {
-        let subject = Box::new(subject);
-        Self { rule: invariant.as_str().into(), host: None, explanation, subject }
+        Self { subject: Box::new(subject), ..Self::new(invariant.as_str(), explanation) }
     }
 }
 

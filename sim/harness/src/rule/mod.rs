@@ -22,8 +22,6 @@
 //! assert_eq!(rule.name(), "charged-once");
 //! ```
 
-pub(crate) mod account;
-mod addendum;
 mod circumstances;
 pub(crate) mod clues;
 #[cfg(feature = "model")]
@@ -32,6 +30,7 @@ mod conformance;
 mod design_source;
 mod events_only;
 mod evidence;
+pub(crate) mod explanation;
 mod fields;
 mod invariants;
 mod known;
@@ -51,8 +50,6 @@ use holdover_history::check::Complaint;
 use serde::de::DeserializeOwned;
 
 #[doc(hidden)]
-pub use account::with_remedies;
-#[doc(hidden)]
 pub use circumstances::Circumstances;
 #[cfg(feature = "model")]
 pub use conformance::Conformance;
@@ -63,6 +60,9 @@ pub use design_source::DesignSource;
 pub(crate) use design_source::MissingDesign;
 #[cfg(feature = "model")]
 pub(crate) use evidence::minimize;
+pub use explanation::Explanation;
+#[doc(hidden)]
+pub use explanation::with_remedies;
 pub use fields::fields_of;
 #[doc(hidden)]
 pub use holdover_history::comparison::Reference;
@@ -79,8 +79,8 @@ pub use witness::Claim;
 
 use crate::world::guest::IntoGuest;
 use crate::world::{Record, World};
-use addendum::Addendum;
 use events_only::EventsOnly;
+use explanation::Addendum;
 
 /// The rule that ties a model check to the code.
 pub(crate) const AS_DESIGNED: &str = "as-designed";
@@ -101,30 +101,39 @@ pub struct Broken {
     pub rule: String,
     /// The host that reported the violation, if any.
     pub host: Option<String>,
-    /// A one-sentence description.
-    pub explanation: String,
+    /// What is wrong.
+    pub explanation: Box<Explanation>,
     /// The resource and operations involved, if built-in events identify them.
     pub subject: Box<Subject>,
 }
 
 impl Broken {
+    /// A violation without a reporting host or a subject.
+    pub fn new(rule: impl Into<String>, explanation: impl Into<Explanation>) -> Self {
+        let explanation = Box::new(explanation.into());
+        Self { rule: rule.into(), host: None, explanation, subject: Box::default() }
+    }
+
     /// Adds the clients that have not finished to the explanation of an open liveness goal.
-    pub(crate) fn with_stuck_clients(self, clients: &str) -> Self {
-        Self { explanation: Addendum::StuckClients.append(&self.explanation, clients), ..self }
+    pub(crate) fn with_stuck_clients(mut self, clients: &str) -> Self {
+        self.explanation.addenda.push(Addendum::StuckClients(clients.into()));
+        self
     }
 
     /// Adds a remark on the skip that was needed to find the violation.
-    pub(crate) fn after_skip(self, remark: &str) -> Self {
-        Self { explanation: Addendum::AfterSkip.append(&self.explanation, remark), ..self }
+    pub(crate) fn after_skip(mut self, remark: &str) -> Self {
+        self.explanation.addenda.push(Addendum::AfterSkip(remark.into()));
+        self
     }
 
     pub(crate) fn has_stuck_clients(&self) -> bool {
-        Addendum::split(&self.explanation).1 == Some(Addendum::StuckClients)
+        let mut addenda = self.explanation.addenda.iter();
+        addenda.any(|addendum| matches!(addendum, Addendum::StuckClients(_)))
     }
 
     /// The explanation that the rule itself has given.
-    pub(crate) fn own_explanation(&self) -> &str {
-        Addendum::split(&self.explanation).0
+    pub(crate) fn own_explanation(&self) -> Explanation {
+        Explanation { addenda: Vec::new(), ..(*self.explanation).clone() }
     }
 }
 
@@ -761,7 +770,7 @@ impl<S: 'static> Rule<S> {
     }
 
     fn broken(&self, explanation: String) -> Broken {
-        Broken { rule: self.name.clone(), host: None, explanation, subject: Box::default() }
+        Broken::new(&self.name, explanation)
     }
 }
 

@@ -31,11 +31,12 @@ fn is_not_yet_valid(text: &str) -> bool {
     WORDINGS.iter().any(|wording| text.contains(wording)) && !text.contains(" is after ")
 }
 
-fn text_of(finding: &mut Finding) -> Option<&mut String> {
+/// Continues the explanation of a violation, or the message of a panic.
+fn append(finding: &mut Finding, text: &str) {
     match finding {
-        Finding::Broken(broken) => Some(&mut broken.explanation),
-        Finding::Panic { message, .. } => Some(message),
-        _ => None,
+        Finding::Broken(broken) => broken.explanation.append(text),
+        Finding::Panic { message, .. } => message.push_str(text),
+        _ => {}
     }
 }
 
@@ -70,14 +71,15 @@ impl ConnectionAdvice {
         world: &World,
         interface: Interface,
     ) -> Finding {
-        let Some(text) = text_of(&mut finding) else { return finding };
-        let host = self.first.take().or_else(|| is_not_yet_valid(text).then(|| "A host".into()));
+        let quotes_error = || is_not_yet_valid(&finding.explanation());
+        let host = self.first.take().or_else(|| quotes_error().then(|| "A host".into()));
         let advice = if interface.is_file() {
             "Set `start-time` in the system file to a time at which it is valid; the default is \
              2026-01-01. A saved plan keeps its own `start_time`."
         } else {
             "Call `World::set_start_time` with a time at which it is valid; the default is 2026-01-01."
         };
+        let mut text = String::new();
         if let Some(host) = host {
             text.extend(["\n", &host, " rejected a certificate as not yet valid. ", advice]);
         }
@@ -85,6 +87,7 @@ impl ConnectionAdvice {
         if world.faults_fired().is_empty() {
             text.extend(world.tls_advice().iter().flat_map(|advice| ["\n", advice]));
         }
+        append(&mut finding, &text);
         finding
     }
 
@@ -92,10 +95,9 @@ impl ConnectionAdvice {
     /// lines to paste. The advice masks its own names and addresses.
     pub(super) fn add_addresses(&self, finding: &mut Finding, world: &World) {
         if let Some(addresses) = &self.addresses
-            && let Some(text) = text_of(finding)
             && world.faults_fired().is_empty()
         {
-            *text += &addresses();
+            append(finding, &addresses());
         }
     }
 }

@@ -8,7 +8,7 @@ use holdover_history::check::RuleId;
 use super::failure_site::FailureSite;
 use super::reference_plan::ReferencePlan;
 use crate::fault::{Fault, PlannedFault, Trigger};
-use crate::rule::account::StepPlace;
+use crate::rule::explanation::StepPlace;
 use crate::wire::Request;
 
 /// The site and the steps of a failure that no event of its run shows.

@@ -4,7 +4,7 @@ use holdover_events::invariant::Subject;
 use serde_json::Value;
 
 use crate::evidence::{EVIDENCE_IS_WHOLE, Secrets};
-use crate::rule::{Broken, Demand};
+use crate::rule::{Broken, Demand, Explanation};
 use crate::system::AnySystem;
 use crate::world::CLIENT_SUCCEEDS;
 
@@ -89,7 +89,7 @@ impl Finding {
     pub(super) fn masked(mut self, secrets: &Secrets) -> Self {
         match &mut self {
             Self::Broken(Broken { explanation, subject, .. }) => {
-                *explanation = secrets.mask_displayed(explanation);
+                **explanation = explanation.rewritten(|text| secrets.mask_displayed(text));
                 if !secrets.is_empty() {
                     *subject = secrets.mask_data(subject).unwrap_or_default();
                 }
@@ -118,20 +118,32 @@ impl Finding {
         self.class() == CLIENT_SUCCEEDS
     }
 
-    /// Whether this is the finding that a saved plan names. Earlier releases reported a stuck client in place
-    /// of the rule that it waits for.
-    pub(crate) fn is_saved_as(&self, class: &str) -> bool {
-        let has_stuck_client = matches!(self, Self::Broken(broken) if broken.has_stuck_clients());
-        self.class() == class || (class == EVERYTHING_SETTLES && has_stuck_client)
+    /// Whether a client or a server never settles, even if the finding names the rule that it waits for.
+    pub(crate) fn is_stuck(&self) -> bool {
+        matches!(self, Self::Broken(broken) if broken.rule == EVERYTHING_SETTLES || broken.has_stuck_clients())
     }
 
-    /// A one-sentence description.
+    /// Whether this is the finding that a saved plan names. A stuck client is still the same failure once a
+    /// rule states the goal that it waits for.
+    pub(crate) fn is_saved_as(&self, class: &str) -> bool {
+        self.class() == class || (class == EVERYTHING_SETTLES && self.is_stuck())
+    }
+
+    /// A description, whose first line says what is wrong.
     pub fn explanation(&self) -> String {
-        match self {
-            Self::Broken(Broken { host: Some(host), explanation, .. }) => {
-                host_prefix(host) + explanation
+        self.parts().to_string()
+    }
+
+    /// The parts of the [explanation](Self::explanation).
+    pub fn parts(&self) -> Explanation {
+        let text = match self {
+            Self::Broken(Broken { host, explanation, .. }) => {
+                let mut parts = (**explanation).clone();
+                if let Some(host) = host {
+                    parts.consequence.insert_str(0, &format!("on {host}: "));
+                }
+                return parts;
             }
-            Self::Broken(broken) => broken.explanation.clone(),
             Self::Panic { host, message } => format!("a task on {host} panicked: {message}"),
             Self::OutOfSteps { host } => {
                 format!("the run exceeded {} steps; {host} was the busiest host", super::STEPS_MAX)
@@ -146,13 +158,8 @@ impl Finding {
                 format!("code on {host} did not return or yield for {after_s} s of real time")
             }
             Self::Halted => "the run has halted for a visit".into(),
-        }
-    }
-
-    /// Whether a saved [explanation](Self::explanation) is that of a violation which this host reported.
-    /// Plans store the host nowhere else.
-    pub(crate) fn was_reported_by(explanation: &str, host: &str) -> bool {
-        explanation.starts_with(&host_prefix(host))
+        };
+        text.into()
     }
 
     /// The responsible host, if known.
@@ -177,10 +184,6 @@ impl Finding {
             _ => None,
         }
     }
-}
-
-fn host_prefix(host: &str) -> String {
-    format!("on {host}: ")
 }
 
 #[cfg(test)]

@@ -16,7 +16,6 @@ pub(super) fn catch<T>(part: impl FnOnce() -> Result<T, Finding>) -> Result<T, F
             // The panic comes from the thread that traces a program.
             None => own_panic::message(&*payload).to_owned(),
         };
-        let (rule, explanation) = (HOLDOVER_BUG.into(), own_panic::explain(&message));
-        Err(Finding::Broken(Broken { rule, host: None, explanation, subject: Box::default() }))
+        Err(Finding::Broken(Broken::new(HOLDOVER_BUG, own_panic::explain(&message))))
     })
 }

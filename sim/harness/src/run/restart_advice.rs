@@ -1,7 +1,6 @@
 //! Advice for a run that fails because a Rust host has returned an error, and has no restart policy.
 
 use super::finding::Finding;
-use crate::rule::with_remedies;
 use crate::world::{HOST_SUCCEEDS, World};
 
 /// Adds the advice to a finding if it applies.
@@ -15,7 +14,7 @@ pub(super) fn advise(mut finding: Finding, world: &World) -> Finding {
              systemd and Kubernetes do, add `world.restart_policy({host:?}, holdover::world::RestartPolicy::on_failure());`."
         );
         let other = "Otherwise let the host retry the step that failed.";
-        broken.explanation = with_remedies(&broken.explanation, &[&restart, other]);
+        broken.explanation.add_remedies(&[restart.as_str(), other]);
     }
     finding
 }

@@ -216,13 +216,12 @@ impl<'a> Reach<'a> {
 
     /// Describes why the broken rule can no longer fail, if so.
     fn rule_gap(&self, system: &AnySystem, run: &Run) -> Option<String> {
-        let Expected { finding, explanation, .. } = &self.saved.expected;
+        let Expected { finding, reported_by, .. } = &self.saved.expected;
         if let Some(gap) = self.witnesses.gap(finding).filter(|gap| gap.is_defect()) {
             return Some(format!("the rule lacks a receipt ({})", gap.reason(system.interface())));
         }
         // An assertion on a host is not declared anywhere.
-        let is_assertion =
-            run.hosts.iter().any(|host| Finding::was_reported_by(explanation, &host.name));
+        let is_assertion = run.hosts.iter().any(|host| reported_by.as_ref() == Some(&host.name));
         let work = &self.saved.plan.work;
         let mut demands = run.demands(system, work).into_iter().chain(Finding::always_demanded());
         let exists = is_assertion

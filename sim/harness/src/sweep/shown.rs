@@ -151,10 +151,13 @@ pub fn save(
     finding: Option<&Finding>,
     digest: [u8; 32],
 ) -> SavedPlan {
-    let explanation = finding.map_or_else(String::new, Finding::explanation);
+    let explanation = finding.map_or_default(Finding::parts);
     let (name, told) = (system.name(), system.tell(plan));
     let found = finding.map_or(NOTHING, Finding::class);
-    let mut saved = SavedPlan::new(&name, &told, plan.clone(), found, &explanation, digest);
+    let mut saved = SavedPlan::new(&name, &told, plan.clone(), found, explanation, digest);
+    if let Some(Finding::Broken(broken)) = finding {
+        saved.expected.reported_by.clone_from(&broken.host);
+    }
     if let Some(world) = rebuild(system, plan, finding) {
         saved.provenance.record_programs(&world);
     }

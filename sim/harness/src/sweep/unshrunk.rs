@@ -11,7 +11,6 @@ use holdover_events::text::one_line;
 use super::records::ClassRecord;
 use super::{Example, Outcome, Status, save};
 use crate::plan::PlanError;
-use crate::rule::account::Account;
 use crate::run::FailureSite;
 use crate::system::AnySystem;
 
@@ -55,8 +54,8 @@ impl UnshrunkPlans {
                 FailureSite::suffix(site.as_ref())
             )));
             if status.has_programs() {
-                let explanation = failure.finding.explanation();
-                let consequence = Account::of(&explanation).consequence.trim_end_matches(':');
+                let (consequence, _) = failure.finding.parts().head();
+                let consequence = consequence.trim_end_matches(':');
                 lines.push(one_line(&format!("  {consequence:.PREVIEW_CHARS_MAX$}")));
             }
             let record = ClassRecord::unshrunk(system, failure, &saved, file.ok());

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::event::Event;
 use super::identity::Intents;
-use super::run::explanation;
+use super::run::{explanation, rule_note};
 use super::tenure::tenures;
 use super::{Clock, Effect, Fate, FaultSpan, Found, Message, Place, Trace, VERSION};
 use crate::evidence::Evidence;
@@ -76,8 +76,11 @@ impl Trace {
         let messages = messages(counterexample, &posts, &order);
         let found = found(design, violation, &known, end);
         let mut explanation = explanation(Some(&found));
+        let mut notes = Vec::from_iter(rule_note(&found));
         if let Some(first) = repeats_from {
-            explanation.push(format!("The steps from {} onwards repeat forever.", first + 1));
+            let cycle = format!("The steps from {} onwards repeat forever.", first + 1);
+            explanation.push(cycle.clone());
+            notes.push(cycle);
         }
         Self {
             version: VERSION,
@@ -94,6 +97,8 @@ impl Trace {
             faults,
             found: Some(found),
             explanation,
+            steps: Vec::new(),
+            notes,
             told: vec![format!(
                 "shortest counterexample found by exhaustive search: {} steps",
                 steps.len()
@@ -132,6 +137,7 @@ fn found(design: &Design, violation: &Violation, known: &[PlacedState<'_>], plac
         rule: violation.invariant.as_str().into(),
         statement: Some(violation.invariant.holds_when().into()),
         explanation: violation.explanation.clone(),
+        parts: violation.explanation.as_str().into(),
         host: None,
         place,
         rests_on: evidence.into_iter().map(|place| known[place].2).collect(),

@@ -31,6 +31,7 @@ mod identity;
 mod journal;
 mod log;
 mod message;
+mod migration;
 pub(crate) mod output;
 mod recorded;
 mod run;
@@ -42,6 +43,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::plan::{self, Plan, format_2};
+use crate::rule::Explanation;
 pub use effect::Effect;
 pub use event::Event;
 pub use fault_span::FaultSpan;
@@ -84,6 +86,12 @@ pub struct Trace {
     pub found: Option<Found>,
     /// The explanation of the failure, one sentence per element.
     pub explanation: Vec<String>,
+    /// The steps among those sentences, without their numbers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<String>,
+    /// The other sentences, apart from the finding itself.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
     /// The description of the plan, one line per element.
     pub told: Vec<String>,
     /// The plan, if the trace is of a simulated run.
@@ -138,8 +146,11 @@ pub struct Found {
     pub rule: String,
     /// The rule's statement, if it has one.
     pub statement: Option<String>,
-    /// A one-sentence description.
+    /// The description, as one text.
     pub explanation: String,
+    /// The parts of that description.
+    #[serde(default)]
+    pub parts: Explanation,
     /// The responsible host, if known.
     pub host: Option<String>,
     /// The position of the failure.
@@ -206,6 +217,9 @@ impl Trace {
                         .try_for_each(format_2::migrate_plan)
                         .map_err(malformed)?;
                     trace.plan_format = plan::FORMAT;
+                }
+                if data["found"]["parts"].is_null() {
+                    migration::recover_parts(&mut trace);
                 }
                 Ok(trace)
             }

@@ -5,7 +5,7 @@ use holdover_events::invariant::InvariantId;
 
 use super::event::Event;
 use super::identity::Intents;
-use super::run::explanation;
+use super::run::{explanation, rule_note};
 use super::tenure::tenures;
 use super::{Clock, Found, Place, Trace, VERSION};
 use crate::evidence::Evidence;
@@ -36,6 +36,7 @@ impl Trace {
             rule: invariant.as_str().into(),
             statement: Some(invariant.holds_when().into()),
             explanation: why.to_owned(),
+            parts: why.into(),
             host: None,
             place: end,
             rests_on: (0..events.len()).collect(),
@@ -54,6 +55,8 @@ impl Trace {
             faults: Vec::new(),
             tenures: tenures(known().enumerate().map(|(index, event)| (place(index), event))),
             explanation: explanation(Some(&found)),
+            steps: Vec::new(),
+            notes: Vec::from_iter(rule_note(&found)),
             found: Some(found),
             told: Vec::new(),
             plan: None,

@@ -123,6 +123,8 @@ impl Trace {
             events,
             tenures: tenures(known.iter().map(|(place, event)| (*place, event))),
             explanation: explanation(found.as_ref()),
+            steps: Vec::new(),
+            notes: Vec::from_iter(found.as_ref().and_then(rule_note)),
             found,
             told: system.describe(plan, &labels).lines().map(str::to_owned).collect(),
             plan: Some(plan.clone()),
@@ -166,6 +168,7 @@ fn found(system: &AnySystem, plan: &Plan, run: &Run, place: Place) -> Option<Fou
         rule: finding.class().to_owned(),
         statement: run.statement(system, &plan.work),
         explanation: finding.explanation(),
+        parts: finding.parts(),
         host: finding.host().map(str::to_owned),
         place,
         rests_on: evidence::of_run(system, plan, run),
@@ -174,10 +177,13 @@ fn found(system: &AnySystem, plan: &Plan, run: &Run, place: Place) -> Option<Fou
 
 /// The finding and the statement of its rule.
 pub(super) fn explanation(found: Option<&Found>) -> Vec<String> {
-    let Some(Found { explanation, statement, .. }) = found else { return Vec::new() };
+    let Some(found @ Found { explanation, .. }) = found else { return Vec::new() };
     let end = if explanation.ends_with(['.', '!', '?']) { "" } else { "." };
-    let statement = statement.as_ref().map(|statement| format!("Rule: {statement}"));
-    [format!("{explanation}{end}")].into_iter().chain(statement).collect()
+    [format!("{explanation}{end}")].into_iter().chain(rule_note(found)).collect()
+}
+
+pub(super) fn rule_note(found: &Found) -> Option<String> {
+    found.statement.as_ref().map(|statement| format!("Rule: {statement}"))
 }
 
 /// Marks the events relevant to the finding: built-in events by their subject, and others by the

@@ -162,9 +162,9 @@ pub enum Evidence {
     /// The output of a rule's command.
     Output(Difference),
     /// The explanation of a rule that inspects the state itself.
-    Inspection(String),
+    Inspection { explanation: String, remedies: Vec<String> },
     /// Likewise, with the write that its question is about.
-    InspectedWrite { write: Box<OutsideWrite>, explanation: String },
+    InspectedWrite { write: Box<OutsideWrite>, explanation: String, remedies: Vec<String> },
 }
 
 impl Evidence {
@@ -181,7 +181,7 @@ impl Evidence {
             | Self::Takeover(_)
             | Self::Ids(_)
             | Self::Output(_)
-            | Self::Inspection(_)
+            | Self::Inspection { .. }
             | Self::InspectedWrite { .. } => None,
         }
     }

@@ -19,14 +19,17 @@ impl Check for Inspection {
     }
 }
 
-fn anomaly(Complaint { rule, explanation, guess }: Complaint, look: &Look<'_>) -> Anomaly {
+fn anomaly(
+    Complaint { rule, explanation, remedies, guess }: Complaint,
+    look: &Look<'_>,
+) -> Anomaly {
     let (evidence, excuse) = match guess {
-        None => (Evidence::Inspection(explanation), None),
+        None => (Evidence::Inspection { explanation, remedies }, None),
         Some((doubt, write)) => {
             // Only the user's own route answers the question. A built-in provider declares its effects too.
             let is_denied = is_declared_effect(&write) && write.write.route.is_some();
             let excuse = (!is_denied).then_some(Excuse::Guess(doubt));
-            (Evidence::InspectedWrite { write, explanation }, excuse)
+            (Evidence::InspectedWrite { write, explanation, remedies }, excuse)
         }
     };
     Anomaly {

@@ -153,6 +153,7 @@ pub struct Output {
 pub struct Complaint {
     pub rule: String,
     pub explanation: String,
+    pub remedies: Vec<String>,
     /// The guess that would excuse it, and the write that it is about.
     pub guess: Option<(Doubt, Box<OutsideWrite>)>,
 }

@@ -77,7 +77,7 @@ pub(super) fn words(violation: &IdViolation, secrets: &Secrets) -> Words {
     Words {
         host: host.to_string(),
         subject: second.label.clone(),
-        problem,
+        problem: problem.into(),
         remedies: vec![remedy.into()],
         ..Words::default()
     }

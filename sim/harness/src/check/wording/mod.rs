@@ -21,7 +21,7 @@ use holdover_history::{History, Operation, OutsideWrite};
 
 use super::settings::Settings;
 use crate::interface::Interface;
-use crate::rule::{Broken, with_remedies};
+use crate::rule::{Broken, Explanation};
 use crate::stand_in::facts::Fact;
 use crate::stand_in::question::{FailedState, Question};
 use crate::world::World;
@@ -49,7 +49,8 @@ struct Words {
     subject: String,
     /// The request of the route that the user has written for it, if any.
     route: Option<String>,
-    problem: String,
+    /// The explanation without its remedies.
+    problem: Explanation,
     remedies: Vec<String>,
     /// The entry of `failed-states` that would accept it.
     state: Option<FailedState>,
@@ -58,7 +59,7 @@ struct Words {
 impl Words {
     fn of_write(
         OutsideWrite { host, write, .. }: &OutsideWrite,
-        problem: String,
+        problem: impl Into<Explanation>,
         remedies: Vec<String>,
     ) -> Self {
         let subject = write.operation.clone();
@@ -66,7 +67,7 @@ impl Words {
             host: host.to_string(),
             subject,
             route: write.route.clone(),
-            problem,
+            problem: problem.into(),
             remedies,
             state: None,
         }
@@ -88,7 +89,7 @@ impl Wording<'_> {
             remedies.insert(0, writes::redelivery_remedy(request));
         }
         if let Some(evidence) = expiry::evidence(anomaly, run) {
-            problem += &evidence;
+            problem = problem.with_evidence(&evidence);
             remedies.insert(0, expiry::REMEDY.into());
         }
         if let Evidence::Missing { stopped, .. } | Evidence::Rows { stopped: Some(stopped), .. } =
@@ -98,19 +99,12 @@ impl Wording<'_> {
         {
             remedies.insert(0, remedy);
         }
-        let remedies: Vec<_> = remedies.iter().map(String::as_str).collect();
-        let explanation =
-            if remedies.is_empty() { problem } else { with_remedies(&problem, &remedies) };
+        problem.add_remedies(&remedies);
         // The events before a clean-up are those of a repetition of the run.
         let writes =
             if anomaly.cleanup.is_some() { Vec::new() } else { anomaly.evidence.records() };
         let subject = crate::stand_in::rules::subject(&writes, &self.world.records());
-        Broken {
-            rule: anomaly.rule.name().into(),
-            host: None,
-            explanation,
-            subject: subject.into(),
-        }
+        Broken { subject: subject.into(), ..Broken::new(anomaly.rule.name(), problem) }
     }
 
     /// The question or note, after its host and subject. `faults` are those of its run, in the past tense.
@@ -137,7 +131,7 @@ impl Wording<'_> {
                         route,
                         site,
                         faults,
-                        evidence: problem,
+                        evidence: problem.to_string(),
                         state,
                         test: None,
                     }
@@ -173,17 +167,19 @@ impl Wording<'_> {
         let mut words = self.words_of_evidence(&anomaly.evidence);
         if let Some(retried) = &anomaly.retry {
             if let Some(headline) = retry::headline(retried, &anomaly.evidence) {
-                words.problem = format!("{headline}.\n  In the end, {}", words.problem);
+                let ending = std::mem::replace(&mut words.problem.consequence, headline + ".");
+                words.problem.evidence.insert(0, format!("  In the end, {ending}"));
             }
-            words.problem += &retry::evidence(retried, &self.world.secrets());
+            words.problem =
+                words.problem.with_evidence(&retry::evidence(retried, &self.world.secrets()));
             words.remedies.insert(0, retry::REMEDY.into());
             words.remedies.push(retry::exemption(retried, self.interface));
         }
         if let Some(cleanup) = &anomaly.cleanup {
             let cleanup = one_line(cleanup);
-            words.problem.extend([format!(
+            words.problem = words.problem.with_evidence(&format!(
                 "\n  That is the state if the clients stop before their clean-up, `{cleanup}`, which hides it."
-            )]);
+            ));
         }
         words
     }
@@ -243,13 +239,18 @@ impl Wording<'_> {
             }
             Evidence::Takeover(effect) => TakeoverWording { effect, interface, secrets }.words(),
             Evidence::Ids(violation) => ids::words(violation, secrets),
-            Evidence::Output(difference) => {
-                Words { problem: format!("the output {}", difference.text), ..Words::default() }
+            Evidence::Output(difference) => Words {
+                problem: format!("the output {}", difference.text).into(),
+                ..Words::default()
+            },
+            Evidence::InspectedWrite { write, explanation, remedies } => {
+                Words::of_write(write, explanation.as_str(), remedies.clone())
             }
-            Evidence::InspectedWrite { write, explanation } => {
-                Words::of_write(write, explanation.clone(), Vec::new())
-            }
-            Evidence::Inspection(problem) => Words { problem: problem.clone(), ..Words::default() },
+            Evidence::Inspection { explanation, remedies } => Words {
+                problem: explanation.as_str().into(),
+                remedies: remedies.clone(),
+                ..Words::default()
+            },
         }
     }
 }

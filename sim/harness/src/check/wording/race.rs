@@ -11,7 +11,7 @@ use super::stops::describe;
 use super::{Words, row_table};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
-use crate::rule::account::numbered;
+use crate::rule::Explanation;
 use crate::stand_in::question::{ignore_line, ignore_warning};
 
 /// The held contender and its rival.
@@ -51,9 +51,9 @@ impl Contenders {
         }
     }
 
-    pub(super) fn numbered_steps(&self) -> String {
+    pub(super) fn steps(&self) -> Vec<String> {
         if self.disorder == Some(Disorder::Late) {
-            return numbered(["B was handled first".into(), "A, the older event, followed".into()]);
+            return vec!["B was handled first".into(), "A, the older event, followed".into()];
         }
         let mut steps = Vec::new();
         match &self.culprit {
@@ -79,7 +79,7 @@ impl Contenders {
             }
             Culprit::File => steps.push("B started while A was writing to the file".into()),
         }
-        numbered(steps)
+        steps
     }
 
     pub(super) fn remedy(&self) -> String {
@@ -151,7 +151,7 @@ impl RaceWording<'_> {
         }
     }
 
-    fn evidence(&self) -> String {
+    fn evidence(&self) -> Explanation {
         let RaceViolation { order, table, .. } = self.violation;
         let rows = table.as_ref().map(|table| row_table::rows(table, self.secrets));
         let rows = rows.map_or(".".into(), |rows| format!(":{rows}"));
@@ -165,8 +165,9 @@ impl RaceWording<'_> {
             )
         };
         let meeting = self.contenders.meeting();
-        let steps = self.contenders.numbered_steps();
-        format!("{meeting}, and {}{rows}{steps}\n  {references}", self.problem())
+        Explanation::from(format!("{meeting}, and {}{rows}", self.problem()))
+            .with_steps(self.contenders.steps())
+            .with_evidence(&format!("\n  {references}"))
     }
 
     fn problem(&self) -> String {

@@ -12,7 +12,7 @@ use super::stops::StopWording;
 use super::{Words, credential};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
-use crate::rule::account::numbered;
+use crate::rule::Explanation;
 use crate::stand_in::question::{FailedState, ignore_line, ignore_warning, toml_key};
 
 pub(super) const ORDER_REMEDY: &str = "A provider promises no order, and its event may overtake the response to \
@@ -51,13 +51,13 @@ impl RowWording<'_> {
             subject: if is_about_state { table.name.clone() } else { ignore_entry(table) },
             state: self.state().filter(|_| is_about_state),
             route: None,
-            problem: self.evidence(stop.map(StopWording::numbered_steps)),
+            problem: self.evidence(stop.map(StopWording::step_texts)),
             remedies: vec![self.advice(stop.map(StopWording::remedy))],
         }
     }
 
     /// The problem and the rows. `steps` are those of work that has stopped, if they are known.
-    fn evidence(&self, steps: Option<String>) -> String {
+    fn evidence(&self, steps: Option<Vec<String>>) -> Explanation {
         let RowViolation { breach, table, write, .. } = self.violation;
         let place = format!("`{}` on {}", one_line(&table.name), self.host);
         let problem = match breach {
@@ -116,9 +116,11 @@ impl RowWording<'_> {
                 )
             }
         };
-        let steps = steps.or(write.as_ref().map(writer)).unwrap_or_default();
+        let steps = steps.unwrap_or_else(|| write.iter().map(writer).collect());
         let rows = row_table::rows(table, self.secrets);
-        format!("{problem}:{rows}{steps}{}", reference_line(self.compared))
+        Explanation::from(format!("{problem}:{rows}"))
+            .with_steps(steps)
+            .with_evidence(&reference_line(self.compared))
     }
 
     /// The remedy, unless it depends on the step at which work has stopped, and the line that accepts the rows.
@@ -253,5 +255,5 @@ fn writer(write: &RowWrite) -> String {
         Some(_) => format!("{}'s `{label}` to {store}", writer.role),
         None => format!("{}'s `{label}` in its own file", writer.role),
     };
-    numbered([format!("the write behind these rows is {write}")])
+    format!("the write behind these rows is {write}")
 }

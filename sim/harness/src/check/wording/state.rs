@@ -10,7 +10,7 @@ use super::row_table::{self, MASKED, may_be_token};
 use super::{Contenders, Words, credential, rows};
 use crate::evidence::{Secrets, announces_credential};
 use crate::interface::Interface;
-use crate::rule::account::numbered;
+use crate::rule::Explanation;
 use crate::stand_in::question::{FailedState, ignore_line, ignore_warning, toml_key};
 
 const LINES_SHOWN_MAX: usize = 6;
@@ -109,7 +109,7 @@ impl StateWording<'_> {
         }
     }
 
-    fn evidence(&self) -> String {
+    fn evidence(&self) -> Explanation {
         let place = self.place();
         let table = self.table();
         let origin = match self.violation.difference.id.source {
@@ -120,11 +120,8 @@ impl StateWording<'_> {
         };
         if let Some(contenders) = self.contenders {
             let meeting = contenders.meeting();
-            let steps = contenders.numbered_steps();
-            return format!(
-                "{meeting}, and {place} {}:{table}{steps}{origin}",
-                contenders.wrong_ending()
-            );
+            let problem = format!("{meeting}, and {place} {}:{table}", contenders.wrong_ending());
+            return Explanation::from(problem).with_steps(contenders.steps()).with_evidence(origin);
         }
         let StateViolation { breach, weight, write, is_against_experiment, .. } = *self.violation;
         let problem = match breach {
@@ -148,16 +145,15 @@ impl StateWording<'_> {
             let peer = write.peer.as_ref().map_or("", |peer| &peer.role);
             let fate = if breach == StateBreach::Repeated { "more" } else { "less" };
             let label = one_line(write.label());
-            numbered([format!(
+            format!(
                 "{}'s `{label}` to {peer} was carried out {fate} often than without faults",
                 write.host.role
-            )])
+            )
         });
-        format!(
-            "{problem}:{table}{}{origin}{}",
-            step.unwrap_or_default(),
-            rows::reference_line(self.compared)
-        )
+        Explanation::from(format!("{problem}:{table}"))
+            .with_steps(Vec::from_iter(step))
+            .with_evidence(origin)
+            .with_evidence(&rows::reference_line(self.compared))
     }
 
     fn table(&self) -> String {

@@ -8,7 +8,7 @@ use holdover_history::{History, Kind, Operation, OutsideWrite};
 use super::Words;
 use crate::fault::Fault;
 use crate::interface::Interface;
-use crate::rule::account::{StepPlace, numbered};
+use crate::rule::explanation::{Explanation, StepPlace};
 use crate::world::FiredFault;
 
 pub(crate) struct StopWording<'a> {
@@ -31,19 +31,20 @@ impl<'a> StopWording<'a> {
         [request, last_step, Some((missing_step, StepPlace::Last))].into_iter().flatten().collect()
     }
 
-    /// The problem of a missing write to a stand-in, and the numbered steps.
-    fn evidence(&self, missing: &OutsideWrite) -> String {
+    /// The problem of a missing write to a stand-in, and the steps.
+    fn evidence(&self, missing: &OutsideWrite) -> Explanation {
         let OutsideWrite { write, host, .. } = missing;
-        format!(
-            "`{}` never took effect on {host}, and nothing reported a failure:{}\n  Without faults, {host} receives {}.",
-            write.operation,
-            self.numbered_steps(),
-            write.request()
-        )
+        let consequence = format!(
+            "`{}` never took effect on {host}, and nothing reported a failure:",
+            write.operation
+        );
+        Explanation::from(consequence)
+            .with_steps(self.step_texts())
+            .with_evidence(&format!("\n  Without faults, {host} receives {}.", write.request()))
     }
 
-    /// Each step starts with a line break.
-    pub(crate) fn numbered_steps(&self) -> String {
+    /// The words for each of the [steps](Self::steps).
+    pub(crate) fn step_texts(&self) -> Vec<String> {
         let Stop { request, last_step, missing_step, .. } = *self.stop;
         let step = |index: usize| describe(&self.reference.operations[index]);
         let lines = [
@@ -51,7 +52,7 @@ impl<'a> StopWording<'a> {
             last_step.map(|index| format!("the work got as far as {}", step(index))),
             Some(format!("the next step, {}, {}", step(missing_step), self.attempt())),
         ];
-        numbered(lines.into_iter().flatten())
+        lines.into_iter().flatten().collect()
     }
 
     /// What became of the last attempt at the missing step.

@@ -12,7 +12,7 @@ use super::{Words, credential, row_table};
 use crate::evidence::Secrets;
 use crate::fault::Microseconds;
 use crate::interface::Interface;
-use crate::rule::account::numbered;
+use crate::rule::Explanation;
 
 const CHANGES_SHOWN_MAX: usize = 6;
 
@@ -45,7 +45,9 @@ impl TakeoverWording<'_> {
         };
         let changes: String = self.changes().collect();
         Words {
-            problem: format!("{}:{}{changes}", self.consequence(&subject, &host), self.steps()),
+            problem: Explanation::from(self.consequence(&subject, &host) + ":")
+                .with_steps(self.steps())
+                .with_evidence(&changes),
             remedies: self.remedies(),
             host,
             subject,
@@ -75,7 +77,7 @@ impl TakeoverWording<'_> {
     }
 
     /// In the order of the diagnosis: the two claims and the late write. The report adds the stall.
-    fn steps(&self) -> String {
+    fn steps(&self) -> Vec<String> {
         let StaleEffect { first_claim, stalled, write, succession, has_finished, breach, .. } =
             self.effect;
         let second_claim = &succession.second_claim;
@@ -90,14 +92,14 @@ impl TakeoverWording<'_> {
         if let StaleBreach::FreedClaim(third) = breach {
             last.extend([format!(". {} then claimed it a third time", third.host.name)]);
         }
-        numbered([
+        vec![
             format!("{worker} claimed a job with {}", request(first_claim)),
             format!(
                 "within {waited}, {successor} took over with {}, {progress}",
                 request(second_claim)
             ),
             last,
-        ])
+        ]
     }
 
     fn name_beside(&self, call: &Operation, other: &Operation) -> String {

@@ -10,9 +10,11 @@
 //! | The seed that spells `has jobs` | `waits_for_jobs` |
 //! | The role `proxy: ...` | An entry of `fault_kinds` |
 //! | The last lines of the opening comment | `provenance` and `expected.not_injected` |
+//! | An explanation as one text | Its parts, and `expected.reported_by` |
 //!
 //! Its switches gave a plan the behaviour of the release that saved it. They are dropped.
 
+pub(crate) mod explanation;
 mod names;
 pub(super) mod notes;
 pub(super) mod schema;

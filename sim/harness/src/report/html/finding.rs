@@ -5,54 +5,45 @@ use std::fmt::Write as _;
 use serde::Serialize;
 
 use crate::report::markup::escaped;
-use crate::rule::account::{Account, step_in};
+use crate::rule::Explanation;
 use crate::trace::Trace;
 
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 pub(super) struct Finding<'a> {
-    consequence: &'a str,
+    consequence: String,
     evidence: String,
-    steps: Vec<&'a str>,
-    remedies: Vec<&'a str>,
+    steps: &'a [String],
+    remedies: &'a [String],
     /// The other sentences of the explanation, such as the statement of the rule.
-    notes: Vec<&'a str>,
+    notes: &'a [String],
 }
 
 impl<'a> Finding<'a> {
-    /// `sentences` are those of [`explanation::of`](crate::report::explanation::of).
-    pub(super) fn new(explanation: &'a str, sentences: &'a [String]) -> Self {
-        let Account { consequence, evidence, steps: listed, remedies } = Account::of(explanation);
-        let steps: Vec<_> = sentences.iter().filter_map(|sentence| step_in(sentence)).collect();
-        // A trace that was made without a report starts with the finding itself.
-        let is_note = |sentence: &&str| {
-            step_in(sentence).is_none()
-                && sentence.trim_end_matches('.') != explanation.trim_end_matches('.')
-        };
-        Self {
-            consequence,
-            evidence: evidence.join("\n"),
-            steps: if steps.is_empty() { listed } else { steps },
-            remedies,
-            notes: sentences.iter().map(String::as_str).filter(is_note).collect(),
-        }
+    /// A trace has the steps of the whole run, which replace those of the rule.
+    pub(super) fn new(explanation: &'a Explanation, trace: Option<&'a Trace>) -> Self {
+        let (consequence, evidence) = explanation.head();
+        let (steps, notes) = trace.map_or_default(|trace| (&trace.steps[..], &trace.notes[..]));
+        let steps = if steps.is_empty() { &explanation.steps } else { steps };
+        Self { consequence, evidence, steps, remedies: &explanation.remedies, notes }
     }
 
     pub(super) fn of(trace: &'a Trace) -> Self {
-        let explanation =
-            trace.found.as_ref().map_or("This run passed.", |found| &found.explanation);
-        Self::new(explanation, &trace.explanation)
+        match &trace.found {
+            Some(found) => Self::new(&found.parts, Some(trace)),
+            None => Self { consequence: "This run passed.".into(), ..Self::default() },
+        }
     }
 
     /// The markup for a page without a script.
     pub(super) fn markup(&self) -> String {
         let mut text =
-            format!("<section class=\"finding\">\n<h3>{}</h3>\n", with_code(self.consequence));
+            format!("<section class=\"finding\">\n<h3>{}</h3>\n", with_code(&self.consequence));
         if !self.evidence.is_empty() {
             let _ = writeln!(text, "<pre>{}</pre>", escaped(&self.evidence));
         }
         if !self.steps.is_empty() {
             text.push_str("<h4>What happened</h4>\n<ol>\n");
-            for step in &self.steps {
+            for step in self.steps {
                 let _ = writeln!(text, "<li>{}</li>", with_code(step));
             }
             text.push_str("</ol>\n");
@@ -60,7 +51,7 @@ impl<'a> Finding<'a> {
         if !self.remedies.is_empty() {
             text.push_str("<h4>How to fix it</h4>\n");
         }
-        for remedy in &self.remedies {
+        for remedy in self.remedies {
             let _ = writeln!(text, "<p>{}</p>", with_code(remedy));
         }
         if !self.notes.is_empty() {

@@ -194,7 +194,7 @@ fn found(page: &mut String, results: &Results) {
             .and_then(|json| Trace::from_json("timeline", &json).map_err(|error| error.to_string()))
         {
             Ok(trace) => {
-                page.push_str(&Finding::new(&expected.explanation, &trace.explanation).markup());
+                page.push_str(&Finding::new(&expected.explanation, Some(&trace)).markup());
                 let _ = writeln!(
                     page,
                     "<iframe class=\"explained\" title=\"Timeline\" loading=\"lazy\" srcdoc=\"{}\"></iframe>",
@@ -202,7 +202,7 @@ fn found(page: &mut String, results: &Results) {
                 );
             }
             Err(error) => {
-                page.push_str(&Finding::new(&expected.explanation, &[]).markup());
+                page.push_str(&Finding::new(&expected.explanation, None).markup());
                 let _ = writeln!(page, "<p>{}</p>", escaped(&error));
             }
         }

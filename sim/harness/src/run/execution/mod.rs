@@ -236,12 +236,9 @@ impl<'a> Execution<'a> {
                 let broken = self.runner.broken.borrow().clone();
                 broken.map_or(Ok(()), |broken| Err(Finding::Broken(broken)))
             }
-            RunEnd::Broken { host, rule, explanation } => Err(Finding::Broken(Broken {
-                rule,
-                host: Some(host),
-                explanation,
-                subject: Box::default(),
-            })),
+            RunEnd::Broken { host, rule, explanation } => {
+                Err(Finding::Broken(Broken { host: Some(host), ..Broken::new(rule, explanation) }))
+            }
             RunEnd::Panicked { host, message } => Err(Finding::Panic { host, message }),
             RunEnd::OutOfSteps { host } => Err(Finding::OutOfSteps { host }),
             RunEnd::OutOfMemory { host } => Err(Finding::OutOfMemory { host }),

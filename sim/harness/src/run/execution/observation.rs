@@ -104,12 +104,8 @@ impl<'a> Execution<'a> {
         observation.calls.retain(is_own_call);
         if self.world.has_failed_client() && recipe.denials.is_empty() && recipe.timetable.is_none()
         {
-            return Err(Finding::Broken(crate::rule::Broken {
-                rule: crate::world::CLIENT_SUCCEEDS.into(),
-                host: None,
-                explanation: "a client failed".into(),
-                subject: Box::default(),
-            }));
+            let broken = crate::rule::Broken::new(crate::world::CLIENT_SUCCEEDS, "a client failed");
+            return Err(Finding::Broken(broken));
         }
         // Hosts with plain timers can use up the step limit in a long wait.
         if matches!(result, Ok(()) | Err(Finding::OutOfSteps { .. })) {

@@ -215,12 +215,8 @@ impl Execution<'_> {
         output.extend(
             busy.iter().filter_map(|host| Some(format!("; {host} {}", self.world.status(host)?))),
         );
-        Err(Finding::Broken(Broken {
-            rule: EVERYTHING_SETTLES.into(),
-            host: None,
-            explanation: self.stuck_clients(within) + &output + &crash_loop::describe(&self.world),
-            subject: Box::default(),
-        }))
+        let explanation = self.stuck_clients(within) + &output + &crash_loop::describe(&self.world);
+        Err(Finding::Broken(Broken::new(EVERYTHING_SETTLES, explanation)))
     }
 
     fn stuck_clients(&self, within: Duration) -> String {

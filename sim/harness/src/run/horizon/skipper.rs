@@ -321,7 +321,7 @@ impl<'a, 'b> Skipper<'a, 'b> {
         self.come_to_rest()?;
         self.routine.borrow_mut().take_news();
         if let Some(explanation) = complaint.take() {
-            return Ok(Some(Broken { rule, host: None, explanation, subject: Box::default() }));
+            return Ok(Some(Broken::new(rule, explanation)));
         }
         let execution = &self.trial.execution;
         let mut violations = rules.review(&execution.world).into_iter();

@@ -70,7 +70,7 @@ impl Violation {
             | Evidence::State { .. } => {
                 symptom.site = diagnosis.as_ref().map(|diagnosis| diagnosis.site.to_string());
             }
-            Evidence::Inspection(_) | Evidence::InspectedWrite { .. } => {}
+            Evidence::Inspection { .. } | Evidence::InspectedWrite { .. } => {}
         }
         Self { diagnosis, ..violation }
     }
@@ -78,7 +78,7 @@ impl Violation {
     /// The detail is the explanation, which names the key. The site of an event is only a guess, and would
     /// differ between runs.
     pub(super) fn of_event(broken: Broken, hosts: &[HostFacts]) -> Self {
-        let details = BTreeSet::from([outline(&broken.explanation, hosts)]);
+        let details = BTreeSet::from([outline(&broken.explanation.to_string(), hosts)]);
         Self::new(broken, Source::Event, details)
     }
 }

@@ -22,7 +22,7 @@ use crate::database::Database;
 use crate::fault::{Fault, FaultKind, PlannedFault, Trigger};
 use crate::plan::Plan;
 use crate::policy::Policy;
-use crate::rule::account::StepPlace;
+use crate::rule::explanation::StepPlace;
 use crate::system::AnySystem;
 use crate::wire::{self, Counted, site_role};
 use crate::world::{UnknownHost, World};

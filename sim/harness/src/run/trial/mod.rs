@@ -17,7 +17,7 @@ use super::races::Race;
 use super::reference_plan::ReferencePlan;
 use super::references::Collected;
 use super::takeovers::Takeover;
-use super::{Activity, EVERYTHING_SETTLES, Finding, Purpose, crash_loop};
+use super::{Activity, Finding, Purpose, crash_loop};
 use crate::plan::{Plan, PlanError};
 use crate::rule::{AddClient, Broken, ResultCommand};
 use crate::stand_in::rules::of_stand_ins;
@@ -292,7 +292,7 @@ impl<'a> Trial<'a> {
 
     /// A client that fails or hangs may be only the symptom.
     pub(super) fn root_cause(&mut self, finding: Finding) -> Finding {
-        if !finding.aborts_run() && !finding.is_saved_as(EVERYTHING_SETTLES) {
+        if !finding.aborts_run() && !finding.is_stuck() {
             return finding;
         }
         if let Ok(Some(cause)) = self.fail_with(|driver, view| Ok(driver.root_cause(view))) {

@@ -11,7 +11,7 @@ use crate::rule::witness::Witnesses;
 use crate::run::execution::Execution;
 use crate::run::staged::is_staging;
 use crate::run::takeovers::Takeover;
-use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Run};
+use crate::run::{Activity, Finding, Run};
 use crate::stand_in::facts::{Fact, Facts};
 use crate::stand_in::rules::evidence;
 
@@ -134,7 +134,7 @@ impl Trial<'_> {
             }
         } else if let Some(finding) = &run.finding {
             // No program has failed if a rule rejects what it did.
-            let is_of_program = finding.host().is_some() || finding.is_saved_as(EVERYTHING_SETTLES);
+            let is_of_program = finding.host().is_some() || finding.is_stuck();
             if is_of_program && run.faults_fired.is_empty() {
                 watch.blame_latest_guess(finding.host(), world);
             }

@@ -21,7 +21,7 @@ use crate::check::wording::state::site_label;
 use crate::check::wording::{StopWording, Wording, takeover};
 use crate::fault::{ClockRange, Fault, PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::plan::Plan;
-use crate::rule::account::StepPlace;
+use crate::rule::explanation::StepPlace;
 use crate::rule::{Broken, ResultCommand};
 use crate::run::diagnosis::Diagnosis;
 use crate::run::execution::Execution;
@@ -154,7 +154,7 @@ impl<'a, 'b> View<'a, 'b> {
             Evidence::Write(_)
             | Evidence::Writes { .. }
             | Evidence::Output(_)
-            | Evidence::Inspection(_)
+            | Evidence::Inspection { .. }
             | Evidence::InspectedWrite { .. } => return None,
         };
         let site = self.site(anomaly)?;
@@ -224,7 +224,7 @@ impl<'a, 'b> View<'a, 'b> {
             Evidence::State { violation, .. } => {
                 Some(FailureSite::of_data(site_label(&violation.difference.id, secrets)))
             }
-            Evidence::Write(_) | Evidence::Output(_) | Evidence::Inspection(_) => None,
+            Evidence::Write(_) | Evidence::Output(_) | Evidence::Inspection { .. } => None,
         }
     }
 
@@ -477,10 +477,9 @@ impl check::Run for View<'_, '_> {
         let Execution { world, runner, .. } = &**self.execution.borrow();
         let mut rules = runner.rules.borrow_mut();
         let violations = rules.review(world).into_iter();
-        let certain = violations.map(|Broken { rule, explanation, .. }| Complaint {
-            rule,
-            explanation,
-            guess: None,
+        let certain = violations.map(|Broken { rule, mut explanation, .. }| {
+            let remedies = std::mem::take(&mut explanation.remedies);
+            Complaint { rule, explanation: explanation.to_string(), remedies, guess: None }
         });
         Ok(certain.chain(rules.take_doubts()).collect())
     }

@@ -29,7 +29,8 @@ impl Check for Given {
 }
 
 fn anomaly(rule: &str, excuse: Option<Excuse>) -> Anomaly {
-    Anomaly::new(RuleId::Named(rule.into()), Evidence::Inspection(String::new()), excuse)
+    let evidence = Evidence::Inspection { explanation: String::new(), remedies: Vec::new() };
+    Anomaly::new(RuleId::Named(rule.into()), evidence, excuse)
 }
 
 fn unpaid_if(is_unpaid: bool) -> Vec<Anomaly> {

@@ -155,7 +155,12 @@ impl Run for Literal {
         let complaints = rules.map(|word| {
             let write = || self.history().writes[0].clone().into();
             let guess = word.ends_with('?').then(|| (crate::rules::Doubt::OtherCall, write()));
-            Complaint { rule: word.trim_end_matches('?').into(), explanation: String::new(), guess }
+            Complaint {
+                rule: word.trim_end_matches('?').into(),
+                explanation: String::new(),
+                remedies: Vec::new(),
+                guess,
+            }
         });
         Ok(complaints.collect())
     }
