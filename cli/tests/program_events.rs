@@ -49,7 +49,10 @@ fn a_rule_receives_events_by_name() {
     );
     assert!(finding(&[r#"{"event":"charged"}"#], positive).contains("missing field `cents`"));
     let other = run(printing(&[r#"{"event":"refunded"}"#]), positive, Vec::new());
-    assert_eq!(other.heard, [("positive: charged".into(), false)]);
+    assert_eq!(
+        other.heard,
+        [(holdover_harness::rule::Subscription::event("positive", "charged"), false)]
+    );
 }
 
 #[test]

@@ -192,6 +192,10 @@ fn order(amount: u32) -> Value {
     json!({ "order": "", "amount": amount })
 }
 
+fn heard(run: &holdover::run::Run) -> Vec<(String, bool)> {
+    run.heard.iter().map(|(entry, was_received)| (entry.to_string(), *was_received)).collect()
+}
+
 #[test]
 fn every_tool_with_effects_has_to_succeed() {
     let outcome = trial(&[tool("pay")], |_, _, _| refusal()).sweep().runs(1).run();
@@ -291,7 +295,7 @@ fn another_calls_receipt_is_found_in_any_shape() {
             &calls,
         );
         assert_eq!(run.finding, None);
-        assert!(run.heard.contains(&(format!("own-answer: argument echoed by {shape}"), true)));
+        assert!(heard(&run).contains(&(format!("own-answer: argument echoed by {shape}"), true)));
     }
     let with_history = trial(&[tool("pay")], |_, arguments, all| {
         all.push(arguments);
@@ -325,7 +329,7 @@ fn an_unannotated_getter_needs_no_effect_and_hides_no_duplicate() {
     };
     let run = run_calls(shop(tool("get"), correct), &calls);
     assert_eq!(run.finding, None);
-    assert!(run.heard.contains(&("done-once: effect of get".into(), false)));
+    assert!(heard(&run).contains(&("done-once: effect of get".into(), false)));
     assert_eq!(verdict(shop(tool("get"), buggy), &calls), "done-once");
     assert_eq!(verdict(shop(tool("get"), |_, _, _| text("paid")), &calls), "done-once");
     let mut writer = tool("get");

@@ -146,27 +146,26 @@ impl Baseline {
     pub(super) fn has_checked(&self, rule: &str) -> bool {
         self.first.run.heard.iter().any(|(entry, was_received)| {
             *was_received
-                && matches!(Subscription::decode(entry), Subscription::Event { rule: own } if own == rule)
+                && entry.rule() == rule
+                && matches!(entry, Subscription::Event { .. } | Subscription::Writes(_))
         })
     }
 
     /// The subscriptions that received nothing.
-    fn unheard(&self) -> impl Iterator<Item = &str> {
+    fn unheard(&self) -> impl Iterator<Item = &Subscription> {
         let all = self.first.with_other_tests().flat_map(|run| &run.heard);
         let received: BTreeSet<_> =
             all.filter(|(_, was_received)| *was_received).map(|(entry, _)| entry).collect();
         let entries = self.first.run.heard.iter().map(|(entry, _)| entry);
-        entries.filter(move |entry| !received.contains(entry)).map(String::as_str)
+        entries.filter(move |entry| !received.contains(entry))
     }
 
     /// The `same-result` rules and default rules that had nothing to compare.
     pub(super) fn uncompared_rules(&self) -> Vec<&str> {
-        let rules = self.unheard().filter_map(|entry| match Subscription::decode(entry) {
-            Subscription::Output { rule } => Some(rule),
-            Subscription::Event { .. } => DefaultRule::subscribed_as(entry).map(DefaultRule::name),
-            Subscription::Invariant { .. } | Subscription::WholeInvariant => None,
-        });
-        rules.collect()
+        let compares = |entry: &&Subscription| {
+            matches!(entry, Subscription::Output { .. } | Subscription::Writes(_))
+        };
+        self.unheard().filter(compares).map(Subscription::rule).collect()
     }
 
     /// Warns of those rules, with the reasons.
@@ -181,11 +180,12 @@ impl Baseline {
         // Comparisons and agents have warnings of their own.
         let of_agents =
             [OWN_ANSWER, DONE_ONCE, SAFE_TO_RETRY, DefaultRule::NoStaleOverwrite.name()];
-        let needs_warning = |entry: &&str| {
-            let Subscription::Event { rule } = Subscription::decode(entry) else { return false };
-            !of_agents.contains(&rule) && DefaultRule::subscribed_as(entry).is_none()
+        let needs_warning = |entry: &&Subscription| {
+            matches!(entry, Subscription::Event { .. } | Subscription::MissingReceipt { .. })
+                && !of_agents.contains(&entry.rule())
         };
-        let unheard: Vec<_> = self.unheard().filter(needs_warning).collect();
+        let unheard: Vec<_> =
+            self.unheard().filter(needs_warning).map(ToString::to_string).collect();
         let kinds: BTreeSet<_> =
             self.first.run.records.iter().map(|record| record.event.kind().to_string()).collect();
         let printed = if kinds.is_empty() {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use holdover::situation::Situation;
 use holdover::world::{Record, Sight};
 use holdover_engine::evidence::{EVIDENCE_IS_WHOLE, conceal};
-use holdover_harness::rule::{Absence, Broken, Demand, Judge, Rules, Term};
+use holdover_harness::rule::{Absence, Broken, Demand, Judge, Rules, Subscription, Term};
 
 use super::selector::{Event, Selector};
 
@@ -199,10 +199,12 @@ impl Judge for Checker {
         matches!(self.rule.form, Form::Eventually { .. }).then(|| self.last.is_empty())
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
+    fn heard(&self) -> Vec<(Subscription, bool)> {
         let EventRule { name, events, .. } = &*self.rule;
         Vec::from_iter(
-            self.rule.needs_event().then(|| (format!("{name}: {events}"), self.is_exercised)),
+            self.rule
+                .needs_event()
+                .then(|| (Subscription::event(name, events.to_string()), self.is_exercised)),
         )
     }
 

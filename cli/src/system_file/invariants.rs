@@ -12,9 +12,7 @@ use holdover::world::Record;
 use holdover_audit::{Audit, Finding, Next, RuleResult, RuleStatus, Source, Step, Verdict};
 use holdover_events::event::line::{Field, Fields};
 use holdover_events::invariant::{Doubt, InvariantId, PartialMonitor};
-use holdover_harness::rule::{
-    Broken, Circumstances, Claim, Demand, Judge, missing_receipt, part_of,
-};
+use holdover_harness::rule::{Broken, Circumstances, Claim, Demand, Judge, Subscription};
 use holdover_model::design::Design;
 
 pub(super) struct AuditedInvariants {
@@ -100,21 +98,25 @@ impl Judge for AuditedInvariants {
         self.prints_outcomes.then(|| self.monitor.complete().is_settled())
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
+    fn heard(&self) -> Vec<(Subscription, bool)> {
         let open = self.excused.iter().filter(|(doubt, _)| !doubt.is_settled);
         let of_rule = |result: &RuleResult| {
             let (name, is_checked) = (result.invariant, result.status() != RuleStatus::NotChecked);
             let is_in_doubt = open.clone().any(|(doubt, _)| doubt.violation.invariant == name);
             let could_fail = (is_checked || result.could_fail) && !is_in_doubt;
-            let in_part = could_fail.then(|| (part_of(name.as_str(), "in part"), is_checked));
-            in_part.into_iter().chain([(name.to_string(), could_fail)])
+            let in_part =
+                could_fail.then(|| (Subscription::part(name.as_str(), "in part"), is_checked));
+            in_part
+                .into_iter()
+                .chain([(Subscription::Invariant { rule: name.to_string() }, could_fail)])
         };
-        let missing = open
-            .clone()
-            .map(|(doubt, broken)| (missing_receipt(&broken.rule, doubt.missing), false));
+        let missing = open.clone().map(|(doubt, broken)| {
+            (Subscription::missing_receipt(&broken.rule, doubt.missing), false)
+        });
         let undecided = self.monitor.undecided().into_iter();
-        let undecided = undecided
-            .map(|rule| (missing_receipt(rule.as_str(), EventKind::EffectCommitted), false));
+        let undecided = undecided.map(|rule| {
+            (Subscription::missing_receipt(rule.as_str(), EventKind::EffectCommitted), false)
+        });
         self.results.iter().flat_map(of_rule).chain(missing).chain(undecided).collect()
     }
 

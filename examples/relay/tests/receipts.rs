@@ -123,7 +123,7 @@ fn only_a_fault_of_its_host_loses_a_receipt() {
         let disturbed = run(system, &["freeze server for 1s at 500ms"]);
         assert_eq!(disturbed.finding, None);
         // The ledger's later statuses prove a claim.
-        let missing = (holdover_harness::rule::missing_receipt(rule, kind), false);
+        let missing = (holdover_harness::rule::Subscription::missing_receipt(rule, kind), false);
         assert_eq!(disturbed.heard.contains(&missing), kind != EventKind::OperationClaimed);
     }
 }
@@ -278,8 +278,10 @@ fn a_cancelled_handler_loses_its_receipt_but_a_lost_request_does_not() {
     let cancelled =
         run(awaited_commits(true), &["reset the connections client <-> server at 50ms"]);
     assert_eq!(cancelled.finding, None);
-    let missing =
-        holdover_harness::rule::missing_receipt("receipt-binds-intent", EventKind::EffectCommitted);
+    let missing = holdover_harness::rule::Subscription::missing_receipt(
+        "receipt-binds-intent",
+        EventKind::EffectCommitted,
+    );
     assert!(cancelled.heard.contains(&(missing, false)));
     let lost = ["lose a request client -> server at 1ms"];
     assert_eq!(run(awaited_commits(true), &lost).finding, None);

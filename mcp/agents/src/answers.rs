@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover::world::Record;
-use holdover_harness::rule::{Absence, Broken, Demand, Judge};
+use holdover_harness::rule::{Absence, Broken, Demand, Judge, Subscription};
 use serde_json::{Map, Value};
 
 use crate::call::{Attempt, Call, Fields, ResponseText};
@@ -223,14 +223,14 @@ impl Judge for OwnAnswer {
         Ok(())
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
+    fn heard(&self) -> Vec<(Subscription, bool)> {
         if self.is_required && self.checked.is_empty() {
-            return vec![(format!("{OWN_ANSWER}: echoed argument"), false)];
+            return vec![(Subscription::event(OWN_ANSWER, "echoed argument"), false)];
         }
         self.checked
             .iter()
             .map(|(tool, is_checked)| {
-                (format!("{OWN_ANSWER}: argument echoed by {tool}"), *is_checked)
+                (Subscription::event(OWN_ANSWER, format!("argument echoed by {tool}")), *is_checked)
             })
             .collect()
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover::world::Record;
-use holdover_harness::rule::{Absence, Broken, Demand, Judge};
+use holdover_harness::rule::{Absence, Broken, Demand, Judge, Subscription};
 
 use crate::call::{Attempt, Call, Fields};
 use crate::equality::common_fields_agree;
@@ -108,13 +108,15 @@ impl Judge for DoneOnce {
         ))
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
+    fn heard(&self) -> Vec<(Subscription, bool)> {
         if self.checked.is_empty() {
-            return vec![(format!("{DONE_ONCE}: effect"), false)];
+            return vec![(Subscription::event(DONE_ONCE, "effect"), false)];
         }
         self.checked
             .iter()
-            .map(|(tool, is_checked)| (format!("{DONE_ONCE}: effect of {tool}"), *is_checked))
+            .map(|(tool, is_checked)| {
+                (Subscription::event(DONE_ONCE, format!("effect of {tool}")), *is_checked)
+            })
             .collect()
     }
 

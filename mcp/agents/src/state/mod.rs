@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use holdover::fault::FaultKind;
 use holdover::world::{Record, World};
-use holdover_harness::rule::{self, Absence, Broken, Demand, Judge, with_remedies};
+use holdover_harness::rule::{self, Absence, Broken, Demand, Judge, Subscription, with_remedies};
 use serde_json::Value;
 
 use crate::advice;
@@ -269,16 +269,23 @@ impl Judge for StateCheck {
         result.map_err(|(rule, explanation)| Broken::new(rule, explanation))
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
+    fn heard(&self) -> Vec<(Subscription, bool)> {
         let tools = self.survey.writers();
-        let effects = tools
-            .map(|tool| (format!("{DONE_ONCE}: effect of {tool}"), self.compared.contains(tool)));
-        let obstacle =
-            self.obstacle.map(|why| (format!("{DONE_ONCE}: state of a run if {why}"), false));
+        let effects = tools.map(|tool| {
+            (
+                Subscription::event(DONE_ONCE, format!("effect of {tool}")),
+                self.compared.contains(tool),
+            )
+        });
+        let obstacle = self
+            .obstacle
+            .map(|why| (Subscription::event(DONE_ONCE, format!("state of a run if {why}")), false));
         let is_retried =
             |entry: &Entry| entry.attempts > 1 && self.compared.contains(&entry.exchange.call.tool);
-        let retries =
-            (format!("{SAFE_TO_RETRY}: retried call"), self.log.entries.iter().any(is_retried));
+        let retries = (
+            Subscription::event(SAFE_TO_RETRY, "retried call"),
+            self.log.entries.iter().any(is_retried),
+        );
         effects.chain(obstacle).chain([retries]).collect()
     }
 

@@ -7,7 +7,9 @@ use std::sync::Arc;
 
 use holdover::time::sleep;
 use holdover::world::{Record, World};
-use holdover_harness::rule::{Absence, Broken, Demand, Explanation, Judge, with_remedies};
+use holdover_harness::rule::{
+    Absence, Broken, Demand, Explanation, Judge, Subscription, with_remedies,
+};
 use holdover_harness::stand_in::{DefaultRule, Fate, Offer, Write};
 use holdover_history::check::Complaint;
 use holdover_history::rules::marked::{self, Comparison, Experiments, Loss, Mark, Overwrite};
@@ -397,15 +399,19 @@ impl Judge for OutsideCheck {
         std::mem::take(&mut self.doubts)
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
-        let effects = self
-            .survey
-            .writers()
-            .map(|tool| (format!("{DONE_ONCE}: effect of {tool}"), self.compared.contains(tool)));
+    fn heard(&self) -> Vec<(Subscription, bool)> {
+        let effects = self.survey.writers().map(|tool| {
+            (
+                Subscription::event(DONE_ONCE, format!("effect of {tool}")),
+                self.compared.contains(tool),
+            )
+        });
         let is_retried =
             |entry: &Entry| entry.attempts > 1 && self.compared.contains(&entry.exchange.call.tool);
-        let retries =
-            (format!("{SAFE_TO_RETRY}: retried call"), self.log.entries.iter().any(is_retried));
+        let retries = (
+            Subscription::event(SAFE_TO_RETRY, "retried call"),
+            self.log.entries.iter().any(is_retried),
+        );
         let keyed = self
             .writes
             .iter()
@@ -414,8 +420,9 @@ impl Judge for OutsideCheck {
         let keys = self
             .survey
             .has_keys()
-            .then(|| (format!("{ONE_INTENT_PER_KEY}: second key"), keyed > 1));
-        let updates = (format!("{NO_STALE_OVERWRITE}: second update"), self.has_ordered_updates);
+            .then(|| (Subscription::event(ONE_INTENT_PER_KEY, "second key"), keyed > 1));
+        let updates =
+            (Subscription::event(NO_STALE_OVERWRITE, "second update"), self.has_ordered_updates);
         effects
             .chain([retries])
             .chain(keys)

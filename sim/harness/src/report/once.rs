@@ -11,6 +11,7 @@ use crate::count::counted;
 use crate::fault::{FOR_EVER_US, Fault, Microseconds};
 use crate::plan::Plan;
 use crate::plan::edit::lasts_for_ever;
+use crate::rule::Subscription;
 use crate::run::Reach;
 use crate::search::Origin;
 use crate::stand_in::DefaultRule;
@@ -135,7 +136,8 @@ fn rule_status(once: &Once, rule: &str) -> String {
 /// A rule of the system's own may have the name of an automatic one.
 fn needs_fault(Once { results, .. }: &Once, rule: &str) -> bool {
     let is_automatic = |default: DefaultRule| {
-        default.needs_fault() && results.counts.subscriptions.contains_key(&default.subscription())
+        default.needs_fault()
+            && results.counts.subscriptions.contains_key(&Subscription::Writes(default))
     };
     results.compares_results(rule) || DefaultRule::named(rule).is_some_and(is_automatic)
 }

@@ -11,10 +11,10 @@ use holdover_history::check::Harm;
 use super::detail::Detail;
 use super::{clients, core_faults, next_step, questions, unchecked_plans};
 use crate::count::counted;
-use crate::rule::{MissingReceipt, is_subscription_of};
 use crate::run::{FailureSite, Reach};
 use crate::sweep::causes::Symptoms;
 use crate::sweep::results::{Ending, Results};
+use crate::sweep::verdict::MissingReceipt;
 use crate::sweep::verdict::Verdict;
 
 impl Results {
@@ -73,14 +73,17 @@ fn situations(results: &Results) -> String {
 fn missed(results: &Results) -> String {
     let (tally, unheard) = (&results.counts.situations, results.unheard_events());
     // A rule without its events cannot reach the situation of the same name.
-    let is_unheard = |name: &str| unheard.iter().any(|event| is_subscription_of(event, name));
+    let is_unheard = |name: &str| unheard.iter().any(|event| event.decides(name));
     let (mut required, unknown): (Vec<_>, Vec<_>) =
         results.missing().into_iter().partition(|name| tally.of(name).is_some());
     required.retain(|name| !is_unheard(name));
     let optional: Vec<_> =
         tally.unreached().filter(|name| !is_unheard(name) && !required.contains(name)).collect();
-    let unexplained: Vec<_> =
-        unheard.iter().filter(|event| !results.explains_absence(event)).collect();
+    let unexplained: Vec<_> = unheard
+        .iter()
+        .filter(|event| !results.explains_absence(event))
+        .map(ToString::to_string)
+        .collect();
     let mut explained = results.rule_in_verdict();
     if results.missing_evidence().is_none() && results.unchecked_fence().is_some() {
         explained = Some(InvariantId::NoStaleEffect.as_str());
@@ -401,7 +404,7 @@ pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
     if let Some(reason) = results.unchecked_fence() {
         lines.push(one_line(&format!("NOT CHECKED: no-stale-effect, because {reason}")));
     }
-    for (MissingReceipt { rule, kind }, runs) in results.missing_receipts() {
+    for MissingReceipt { rule, kind, runs } in results.missing_receipts() {
         lines.push(one_line(&format!(
             "NOT CHECKED: {rule}, because a receipt `{kind}` is missing in {runs}. Either the step never \
              happened, which is a bug, or only its log line is missing. Log it, also after a restart, as \

@@ -17,10 +17,9 @@ use holdover_events::resource::ResourceId;
 use holdover_model::design::Design;
 use holdover_model::validate::{Role, Validation};
 
-use super::subscription::{missing_receipt, part_of};
 use super::{
     AS_DESIGNED, Absence, Broken, Circumstances, Claim, Demand, DesignSource, Invariants, Judge,
-    Rules,
+    Rules, Subscription,
 };
 use crate::evidence::EVIDENCE_IS_WHOLE;
 use crate::world::Record;
@@ -168,7 +167,7 @@ impl Judge for Conformance {
         kept.map_err(broken_guarantee)
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
+    fn heard(&self) -> Vec<(Subscription, bool)> {
         let unheard = self.validation.unheard();
         // A system without any fence would otherwise conform to a design that rests on one.
         let has_fence =
@@ -179,19 +178,26 @@ impl Judge for Conformance {
             "receipts"
         };
         let is_checked = has_fence && unheard.len() < Role::ALL.len();
-        let mut heard = vec![(format!("{AS_DESIGNED}: {needed}"), is_checked)];
+        let mut heard = vec![(Subscription::event(AS_DESIGNED, needed), is_checked)];
         for role in Role::ALL {
-            heard.push((part_of(AS_DESIGNED, &format!("the {role}")), !unheard.contains(role)));
+            heard.push((
+                Subscription::part(AS_DESIGNED, format!("the {role}")),
+                !unheard.contains(role),
+            ));
         }
         if self.validation.unjudged() > 0 {
-            heard.push((part_of(AS_DESIGNED, "attempts without attempt_id"), false));
+            heard.push((Subscription::part(AS_DESIGNED, "attempts without attempt_id"), false));
         }
         let mut missing: Vec<_> = self.validation.missing().collect();
         missing.extend(self.guarantees.iter().flat_map(Invariants::missing).map(|(_, kind)| kind));
         if self.unfenced.is_some() && has_fence {
             missing.push(EventKind::FenceAdvanced);
         }
-        heard.extend(missing.into_iter().map(|kind| (missing_receipt(AS_DESIGNED, kind), false)));
+        heard.extend(
+            missing
+                .into_iter()
+                .map(|kind| (Subscription::missing_receipt(AS_DESIGNED, kind), false)),
+        );
         heard
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use holdover_model::design::Design;
 
-use super::{AS_DESIGNED, Absence, Broken, Demand, Judge};
+use super::{AS_DESIGNED, Absence, Broken, Demand, Judge, Subscription};
 use crate::world::Record;
 
 #[doc(hidden)]
@@ -25,8 +25,8 @@ impl Judge for MissingDesign {
         Ok(())
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
-        vec![(format!("{AS_DESIGNED}: the file {}", self.0.display()), false)]
+    fn heard(&self) -> Vec<(Subscription, bool)> {
+        vec![(Subscription::event(AS_DESIGNED, format!("the file {}", self.0.display())), false)]
     }
 
     fn design(&self) -> Option<DesignSource> {

@@ -1,6 +1,6 @@
 //! A judge without its goals, inspections, commands and final check.
 
-use super::{Absence, Broken, Claim, Demand, Judge, Term};
+use super::{Absence, Broken, Claim, Demand, Judge, Subscription, Term};
 use crate::world::Record;
 
 pub(super) struct EventsOnly(pub(super) Box<dyn Judge>);
@@ -10,7 +10,7 @@ impl Judge for EventsOnly {
         self.0.sees(record)
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
+    fn heard(&self) -> Vec<(Subscription, bool)> {
         self.0.heard()
     }
 

@@ -4,8 +4,7 @@ use holdover_events::design::guarantee::Guarantee;
 use holdover_events::event::{Event, EventKind};
 use holdover_events::invariant::{Doubt, InvariantId, PartialMonitor, Subject, Violation};
 
-use super::subscription::missing_receipt;
-use super::{Absence, Broken, Circumstances, Claim, Demand, Judge};
+use super::{Absence, Broken, Circumstances, Claim, Demand, Judge, Subscription};
 use crate::evidence::{EVIDENCE_IS_WHOLE, Unsaid};
 use crate::world::Record;
 
@@ -203,24 +202,25 @@ impl Judge for Invariants {
         Some(is_answered && self.monitor.complete().is_settled())
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
+    fn heard(&self) -> Vec<(Subscription, bool)> {
         let asked = InvariantId::ALL.iter().filter(|invariant| self.is_asked(**invariant));
         let of_one = |invariant: &InvariantId| {
             let needed_kinds = invariant.speaks_of();
             let was_received = needed_kinds.iter().any(|kind| self.seen.contains(kind));
             let names: Vec<_> = needed_kinds.iter().map(|kind| kind.as_str()).collect();
-            let mut entry = format!("{invariant}: {}", names.join(" or "));
+            let mut events = names.join(" or ");
             if let Some(kind) = counterpart(*invariant)
                 && !self.has_complete_receipts
             {
-                entry = format!("{entry} (with {kind})");
+                events = format!("{events} (with {kind})");
             }
             let is_in_doubt =
                 self.open_doubts().any(|doubt| doubt.violation.invariant == *invariant);
-            (entry, was_received && !is_in_doubt)
+            (Subscription::event(invariant.as_str(), events), was_received && !is_in_doubt)
         };
-        let missing =
-            self.missing().map(|(rule, kind)| (missing_receipt(rule.as_str(), kind), false));
+        let missing = self
+            .missing()
+            .map(|(rule, kind)| (Subscription::missing_receipt(rule.as_str(), kind), false));
         asked.map(of_one).chain(missing).collect()
     }
 

@@ -34,7 +34,7 @@ pub(crate) mod explanation;
 mod fields;
 mod invariants;
 mod known;
-mod subscription;
+pub(crate) mod subscription;
 mod term;
 pub(crate) mod witness;
 
@@ -68,9 +68,8 @@ pub use fields::fields_of;
 pub use holdover_history::comparison::Reference;
 pub use invariants::Invariants;
 pub use known::KnownFailure;
-pub(crate) use subscription::{MissingReceipt, is_entry_of, is_subscription_of};
 #[doc(hidden)]
-pub use subscription::{Subscription, comparable_output, missing_receipt, part_of};
+pub use subscription::Subscription;
 pub(crate) use term::Closest;
 #[doc(hidden)]
 pub use term::Term;
@@ -227,7 +226,7 @@ pub trait Judge {
     }
 
     /// Each subscribed event, and whether it was received.
-    fn heard(&self) -> Vec<(String, bool)>;
+    fn heard(&self) -> Vec<(Subscription, bool)>;
 
     /// The consequence for a sweep if a rule receives none of its events.
     fn absence(&self) -> Absence {
@@ -417,7 +416,7 @@ impl Rules {
         self.0.iter().any(|judge| judge.is_settled().is_some())
     }
 
-    pub(crate) fn heard(&self) -> Vec<(String, bool)> {
+    pub(crate) fn heard(&self) -> Vec<(Subscription, bool)> {
         self.0.iter().flat_map(|judge| judge.heard()).collect()
     }
 
@@ -818,11 +817,11 @@ impl<S: 'static> Judge for Rule<S> {
         self.result_command.take().map(|command| (self.name.clone(), command))
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
+    fn heard(&self) -> Vec<(Subscription, bool)> {
         let heard = |(event, _, was_received): &(Cow<'_, str>, Step<S>, bool)| {
-            (format!("{}: {event}", self.name), *was_received)
+            (Subscription::event(&self.name, &**event), *was_received)
         };
-        let output = self.compares_results.then(|| (comparable_output(&self.name), false));
+        let output = self.compares_results.then(|| (Subscription::output(&self.name), false));
         self.steps.iter().map(heard).chain(output).collect()
     }
 

@@ -10,8 +10,9 @@ use super::failure_site::FailureSite;
 use super::impact::Impact;
 use super::reach::Reach;
 use crate::random::Seed;
+use crate::rule::subscription::as_pairs;
 use crate::rule::witness::Witnesses;
-use crate::rule::{Closest, Rules};
+use crate::rule::{Closest, Rules, Subscription};
 use crate::stand_in::facts::Facts;
 use crate::world::World;
 
@@ -85,9 +86,9 @@ pub(crate) struct Activity {
     /// For each rule of the system's own, the number of passing races and takeovers that it could not judge.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) skipped_runs: BTreeMap<String, u64>,
-    /// The number of runs with each [missing receipt](crate::rule::missing_receipt).
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) unknown_runs: BTreeMap<String, u64>,
+    /// The number of runs with each [missing receipt](Subscription::MissingReceipt).
+    #[serde(default, with = "as_pairs", skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) unknown_runs: BTreeMap<Subscription, u64>,
     /// The rules by which a single run with faults could not be judged, or only in part.
     #[serde(skip)]
     pub(crate) unjudged_rules: BTreeMap<String, NotJudged>,

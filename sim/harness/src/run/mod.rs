@@ -61,8 +61,8 @@ pub use staged::is_staging;
 
 use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
-use crate::rule::{Broken, Demand, Judge, Rules};
-use crate::stand_in::rules::{Declaration, DefaultRule};
+use crate::rule::{Broken, Demand, Judge, Rules, Subscription};
+use crate::stand_in::rules::Declaration;
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, World};
@@ -102,7 +102,7 @@ pub struct Run {
     /// The injected faults.
     pub faults_fired: Vec<FiredFault>,
     /// Each event that a rule subscribes to, and whether it was received.
-    pub heard: Vec<(String, bool)>,
+    pub heard: Vec<(Subscription, bool)>,
     /// The hosts.
     pub hosts: Vec<HostFacts>,
     /// The simulated time at which the workload finished or, if that is unknown, at which faults
@@ -122,7 +122,7 @@ impl Run {
     /// The rules of the system, and those that this run's checks have declared.
     #[doc(hidden)]
     pub fn demands(&self, system: &AnySystem, work: &Value) -> Vec<Demand> {
-        let declared = self.heard.iter().filter_map(|(entry, _)| DefaultRule::subscribed_as(entry));
+        let declared = self.heard.iter().filter_map(|(entry, _)| entry.default_rule());
         let mut demands = system.rules(work).unwrap_or_default().demands();
         for demand in Declaration(declared.collect()).demands() {
             if demands.iter().all(|own| own.name != demand.name) {

@@ -17,7 +17,7 @@ use super::staged::is_takeover;
 use crate::plan::Plan;
 use crate::rule::{
     Absence, AddClient, Broken, Circumstances, Claim, Demand, Inspection, Judge, KnownFailure,
-    ResultCommand, Rules, Term,
+    ResultCommand, Rules, Subscription, Term,
 };
 use crate::system::AnySystem;
 use crate::wire::{Anchors, Call, Capture};
@@ -235,7 +235,7 @@ impl Judge for Lenient {
         self.inner.is_settled()
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
+    fn heard(&self) -> Vec<(Subscription, bool)> {
         self.inner.heard()
     }
 

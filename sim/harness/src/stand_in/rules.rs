@@ -7,7 +7,7 @@ pub use holdover_history::check::DefaultRule;
 use holdover_standin::Write;
 
 use super::definition::StandIn;
-use crate::rule::{Broken, Demand, Judge};
+use crate::rule::{Broken, Demand, Judge, Subscription};
 use crate::world::Record;
 
 /// The rules that any of these stand-ins has.
@@ -24,8 +24,8 @@ impl Judge for Declaration {
         Ok(())
     }
 
-    fn heard(&self) -> Vec<(String, bool)> {
-        self.0.iter().map(|rule| (rule.subscription(), false)).collect()
+    fn heard(&self) -> Vec<(Subscription, bool)> {
+        self.0.iter().map(|rule| (Subscription::Writes(*rule), false)).collect()
     }
 
     fn demands(&self) -> Vec<Demand> {

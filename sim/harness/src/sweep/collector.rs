@@ -17,7 +17,7 @@ use super::remarks::Remarks;
 use super::strikes::InjectedFaults;
 use super::{Divergence, EndsAt, Failure, Outcome, Progress, Strikes, Sweep, Tally};
 use crate::plan::Plan;
-use crate::rule::{MissingReceipt, Subscription};
+use crate::rule::Subscription;
 use crate::run::{Activity, EVERYTHING_SETTLES, FailureSite, Finding, Run};
 use crate::search::novelty::Feature;
 use crate::search::{Feedback, FollowUp, Mix, NewSite, Origin, Search, Shard};
@@ -43,7 +43,7 @@ pub(super) struct Summary {
     /// A sentence for the report of the divergence.
     advice: Option<String>,
     /// Each event that a rule subscribes to, and whether it was received.
-    heard: Vec<(String, bool)>,
+    heard: Vec<(Subscription, bool)>,
     is_unconfirmed: bool,
 }
 
@@ -122,11 +122,9 @@ impl Summary {
 
     /// Whether the run failed, or met an assertion or a built-in invariant. No system has to declare those.
     fn has_undeclared_check(&self) -> bool {
-        let is_invariant =
-            |entry: &str| matches!(Subscription::decode(entry), Subscription::Invariant { .. });
         self.is_failure()
             || self.activity.has_assertion
-            || self.heard.iter().any(|(entry, _)| is_invariant(entry))
+            || self.heard.iter().any(|(entry, _)| matches!(entry, Subscription::Invariant { .. }))
     }
 
     /// Whether this run ends the sweep.
@@ -308,7 +306,7 @@ impl Collector {
             new_sites,
         } = &mut self.collected;
         let entries = summary.heard.iter().map(|(entry, _)| entry);
-        let missing = entries.filter(|entry| MissingReceipt::decode(entry).is_some());
+        let missing = entries.filter(|entry| entry.is_missing_receipt());
         let mut activity = summary.activity;
         activity.unknown_runs = missing.map(|entry| (entry.clone(), 1)).collect();
         counts.add_subscriptions(summary.heard);
@@ -377,6 +375,7 @@ impl Collector {
             }
         }
         let counts = &self.collected.counts;
+        let unheard = counts.unheard();
         let outcome = Outcome {
             sweep: if self.is_exhausted && self.collected.run_digests.is_none() {
                 sweep.clone().runs(counts.runs)
@@ -393,7 +392,8 @@ impl Collector {
             failures: std::mem::take(&mut self.collected.failures),
             divergences: self.divergences,
             tally: counts.situations.clone(),
-            unheard: counts.unheard(),
+            unheard: unheard.iter().map(Subscription::to_string).collect(),
+            unheard_subscriptions: unheard,
             digest: self.digests.finalize().into(),
         };
         (outcome, self.collected)

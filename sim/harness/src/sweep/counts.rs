@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{Strikes, Tally};
+use crate::rule::subscription::{Subscription, as_pairs};
 
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub(crate) struct Counts {
@@ -14,8 +15,9 @@ pub(crate) struct Counts {
     pub(crate) events: u64,
     pub(crate) faults: Strikes,
     pub(crate) situations: Tally,
-    /// Each event that a rule subscribes to, as `rule: event`, and whether it was received.
-    pub(crate) subscriptions: BTreeMap<String, bool>,
+    /// Each event that a rule subscribes to, and whether it was received.
+    #[serde(with = "as_pairs")]
+    pub(crate) subscriptions: BTreeMap<Subscription, bool>,
 }
 
 impl Counts {
@@ -29,14 +31,17 @@ impl Counts {
         self.add_subscriptions(other.subscriptions);
     }
 
-    pub(super) fn add_subscriptions(&mut self, more: impl IntoIterator<Item = (String, bool)>) {
+    pub(super) fn add_subscriptions(
+        &mut self,
+        more: impl IntoIterator<Item = (Subscription, bool)>,
+    ) {
         for (event, was_received) in more {
             *self.subscriptions.entry(event).or_default() |= was_received;
         }
     }
 
     /// The subscriptions that never received their event.
-    pub(crate) fn unheard(&self) -> Vec<String> {
+    pub(crate) fn unheard(&self) -> Vec<Subscription> {
         self.subscriptions
             .iter()
             .filter(|(_, was_received)| !**was_received)

@@ -17,8 +17,8 @@ use crate::check::wording::remarks::clause;
 use crate::fault::Trigger;
 use crate::plan::{Expected, NOTHING, Plan, SavedPlan};
 use crate::policy::Policy;
+use crate::rule::Absence;
 use crate::rule::witness::Witnesses;
-use crate::rule::{Absence, is_subscription_of};
 use crate::run::{self, Activity, Finding, Run, watchdog};
 use crate::search::nearby::{Nearby, Neighbourhood};
 use crate::system::AnySystem;
@@ -208,7 +208,7 @@ impl<'a> Reach<'a> {
             }
         }
         for (subscription, was_received) in &run.heard {
-            if is_subscription_of(subscription, &self.saved.expected.finding) {
+            if subscription.decides(&self.saved.expected.finding) {
                 self.has_event = self.has_event.max(Some(*was_received));
             }
         }

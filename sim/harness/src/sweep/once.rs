@@ -98,8 +98,11 @@ impl Once {
                 watch(world);
             })?;
         let missed = injections.missed(plan, &run).into_values().collect();
-        let is_default = |entry| crate::stand_in::DefaultRule::subscribed_as(entry).is_some();
-        if run.heard.iter().all(|(entry, was_received)| *was_received || is_default(entry)) {
+        if run
+            .heard
+            .iter()
+            .all(|(entry, was_received)| *was_received || entry.default_rule().is_some())
+        {
             // A silent host deserves a warning only if an event is missing.
             activity.has_printed.clear();
         }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Divergence, Strikes, Sweep, Tally};
 use crate::plan::Plan;
+use crate::rule::Subscription;
 use crate::run::Finding;
 use crate::search::Origin;
 
@@ -56,6 +57,8 @@ pub struct Outcome {
     /// The events that a rule subscribes to but never received, as `rule: event`. These parts of
     /// the rule were not checked.
     pub unheard: Vec<String>,
+    /// The entries of which `unheard` has the texts.
+    pub(crate) unheard_subscriptions: Vec<Subscription>,
     /// SHA-256 over the runs' digests in their order.
     pub digest: [u8; 32],
 }

@@ -201,7 +201,7 @@ impl Results {
         let rules =
             outcome.sweep.system.rules(&outcome.sweep.system.simplest()).unwrap_or_default();
         let received = rules.heard().into_iter().map(|(event, _)| (event, true));
-        let unheard = outcome.unheard.iter().map(|event| (event.clone(), false));
+        let unheard = outcome.unheard_subscriptions.iter().map(|event| (event.clone(), false));
         Self {
             definition: Definition::of(&outcome.sweep, outcome.matrix_cells),
             is_strict: outcome.sweep.system.settings.is_strict,

@@ -12,7 +12,7 @@ use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence
 use crate::fault::Trigger;
 use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
-use crate::rule::{KnownFailure, is_subscription_of};
+use crate::rule::KnownFailure;
 use crate::run::{Activity, Finding, Run, watchdog};
 use crate::search::isolation_trial;
 use crate::stand_in::open_question::OpenQuestion;
@@ -327,7 +327,7 @@ fn is_injected(run: &Run, index: usize) -> bool {
 
 /// Whether a rule subscribes to events, and received none.
 pub(crate) fn is_unheard(run: &Run, rule: &str) -> bool {
-    let own = run.heard.iter().filter(|(event, _)| is_subscription_of(event, rule));
+    let own = run.heard.iter().filter(|(event, _)| event.decides(rule));
     own.map(|(_, was_received)| *was_received).max() == Some(false)
 }
 

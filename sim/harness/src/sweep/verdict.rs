@@ -5,6 +5,7 @@
 
 use std::path::Path;
 
+use holdover_events::event::EventKind;
 use holdover_events::invariant::Need;
 use serde::Serialize;
 
@@ -13,10 +14,7 @@ use super::{Outcome, PlanStatus};
 use crate::count::counted;
 use crate::interface::Setting;
 use crate::rule::witness::Gap;
-use crate::rule::{
-    AS_DESIGNED, Closest, MissingReceipt, Subscription, comparable_output, is_entry_of,
-    is_subscription_of,
-};
+use crate::rule::{AS_DESIGNED, Closest, Subscription};
 use crate::run::Finding;
 use crate::run::Reach;
 use crate::search::BlindSpot;
@@ -52,6 +50,14 @@ impl Verdict {
             Self::Fails => "FAILS",
         }
     }
+}
+
+/// A receipt for lack of which a rule could not judge some runs.
+pub(crate) struct MissingReceipt<'a> {
+    pub(crate) rule: &'a str,
+    pub(crate) kind: EventKind,
+    /// Those runs, in words.
+    pub(crate) runs: String,
 }
 
 impl Outcome {
@@ -304,7 +310,7 @@ impl Results {
 
     /// Whether a rule compares a command's output with that of a fault-free run.
     pub(crate) fn compares_results(&self, rule: &str) -> bool {
-        self.counts.subscriptions.contains_key(&comparable_output(rule))
+        self.counts.subscriptions.contains_key(&Subscription::output(rule))
     }
 
     /// The required situations that no run reached.
@@ -384,7 +390,7 @@ impl Results {
             names.push("no rule".into());
         }
         names.extend(self.awaited_witnesses().iter().map(|rule| format!("no witness for {rule}")));
-        for (MissingReceipt { rule, kind }, runs) in self.missing_receipts() {
+        for MissingReceipt { rule, kind, runs } in self.missing_receipts() {
             names.push(format!("a missing receipt `{kind}` for {rule} in {runs}"));
         }
         names.extend(self.late_blind_spots().iter().map(BlindSpot::title));
@@ -408,12 +414,12 @@ impl Results {
         names
     }
 
-    /// The absent receipts on whose loss the pass of some run rests, each with its runs in words.
-    pub(crate) fn missing_receipts(&self) -> impl Iterator<Item = (MissingReceipt<'_>, String)> {
+    /// The absent receipts on whose loss the pass of some run rests.
+    pub(crate) fn missing_receipts(&self) -> impl Iterator<Item = MissingReceipt<'_>> {
         self.counts.subscriptions.keys().filter_map(|entry| {
-            let missing = MissingReceipt::decode(entry)?;
+            let Subscription::MissingReceipt { rule, kind } = entry else { return None };
             // No run has a conditional write, so the lost receipt was not that of one either.
-            if let Some(Gap::Unmet(Need::ConditionalEffect, _)) = self.witness_gap(missing.rule) {
+            if let Some(Gap::Unmet(Need::ConditionalEffect, _)) = self.witness_gap(rule) {
                 return None;
             }
             let activity = self.counts.situations.activity();
@@ -422,7 +428,7 @@ impl Results {
                 None if self.counts.runs == 1 => "the run".into(),
                 None => "some runs".into(),
             };
-            Some((missing, runs))
+            Some(MissingReceipt { rule, kind: *kind, runs })
         })
     }
 
@@ -448,9 +454,9 @@ impl Results {
 
     /// The default rules of stand-ins that had nothing to compare.
     pub(crate) fn inapplicable_rules(&self) -> impl Iterator<Item = DefaultRule> {
-        DefaultRule::ALL
-            .into_iter()
-            .filter(|rule| self.counts.subscriptions.get(&rule.subscription()) == Some(&false))
+        DefaultRule::ALL.into_iter().filter(|rule| {
+            self.counts.subscriptions.get(&Subscription::Writes(*rule)) == Some(&false)
+        })
     }
 
     /// The reason why one of the [inapplicable rules](Self::inapplicable_rules) had nothing to compare.
@@ -464,25 +470,23 @@ impl Results {
     }
 
     /// The events that other rules never received.
-    pub(crate) fn unheard_events(&self) -> Vec<String> {
+    pub(crate) fn unheard_events(&self) -> Vec<Subscription> {
         let mut events = self.counts.unheard();
-        events.retain(|event| self.inapplicable_rules().all(|rule| rule.subscription() != *event));
+        events.retain(|event| event.default_rule().is_none());
         if self.is_checked_by_experiment(AS_DESIGNED) {
-            events.retain(|event| {
-                !is_entry_of(event, AS_DESIGNED) || MissingReceipt::decode(event).is_some()
-            });
+            events.retain(|event| event.rule() != AS_DESIGNED || event.is_missing_receipt());
         }
         events
     }
 
     /// Whether the verdict or a warning says why the rule of this subscription was not checked.
-    pub(crate) fn explains_absence(&self, subscription: &str) -> bool {
-        if MissingReceipt::decode(subscription).is_some() {
+    pub(crate) fn explains_absence(&self, subscription: &Subscription) -> bool {
+        if subscription.is_missing_receipt() {
             return self.decides_coverage() && self.missing_evidence().is_none();
         }
         self.decides_coverage()
             && self.absent_terms().any(|(rule, ..)| {
-                is_subscription_of(subscription, rule) && self.unchecked_reason(rule).is_some()
+                subscription.decides(rule) && self.unchecked_reason(rule).is_some()
             })
     }
 
@@ -497,9 +501,11 @@ impl Results {
 
     /// The reason why a rule that no run broke cannot be said to hold, apart from a question.
     pub(crate) fn withheld_reason(&self, rule: &str) -> Option<String> {
-        match self.missing_receipts().find(|(missing, _)| missing.rule == rule) {
-            Some((missing, runs)) if !self.witness_gap(rule).is_some_and(Gap::is_defect) => {
-                Some(format!("a receipt `{}` is missing in {runs}", missing.kind))
+        match self.missing_receipts().find(|missing| missing.rule == rule) {
+            Some(MissingReceipt { kind, runs, .. })
+                if !self.witness_gap(rule).is_some_and(Gap::is_defect) =>
+            {
+                Some(format!("a receipt `{kind}` is missing in {runs}"))
             }
             _ => self.unchecked_reason(rule),
         }
@@ -518,7 +524,7 @@ impl Results {
             ));
         }
         let subscriptions = self.counts.subscriptions.iter();
-        let own = subscriptions.filter(|(event, _)| is_subscription_of(event, rule));
+        let own = subscriptions.filter(|(event, _)| event.decides(rule));
         let has_event = own.map(|(_, was_received)| *was_received).max();
         let (tolerated, aborted) = self.client_failures();
         let judged = judged_runs.unwrap_or(0);
@@ -530,7 +536,7 @@ impl Results {
             && covers_every_fault(tolerated + aborted)
         {
             Some("a client failed in every run with a fault, so no result was comparable".into())
-        } else if self.counts.subscriptions.get(&comparable_output(rule)) == Some(&false) {
+        } else if self.counts.subscriptions.get(&Subscription::output(rule)) == Some(&false) {
             Some("its command had no stable output to compare".into())
         } else if judged_runs == Some(0) {
             Some("no run with a fault could be compared with a reference".into())
@@ -552,9 +558,9 @@ impl Results {
         let mut rules: Vec<_> =
             declared.filter(|name| built_in.iter().all(|check| check.name != *name)).collect();
         for entry in self.counts.subscriptions.keys() {
-            if let Subscription::Invariant { rule } = Subscription::decode(entry) {
+            if let Subscription::Invariant { rule } = entry {
                 rules.push(rule);
-            } else if let Some(rule) = DefaultRule::subscribed_as(entry)
+            } else if let Some(rule) = entry.default_rule()
                 && !rules.contains(&rule.name())
             {
                 rules.push(rule.name());
@@ -643,7 +649,7 @@ impl Results {
     fn silent_hosts(&self) -> Option<String> {
         // The default rules of stand-ins need no output.
         let mut entries = self.counts.subscriptions.keys();
-        if entries.len() > 0 && entries.all(|entry| DefaultRule::subscribed_as(entry).is_some()) {
+        if entries.len() > 0 && entries.all(|entry| entry.default_rule().is_some()) {
             return None;
         }
         let hosts = self.counts.situations.activity()?.has_printed.iter();

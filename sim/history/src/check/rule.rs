@@ -1,7 +1,10 @@
 //! The names and meanings of the automatic rules.
 
 /// A rule that stand-ins or databases bring.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize, serde::Deserialize,
+)]
+#[serde(rename_all = "kebab-case")]
 pub enum DefaultRule {
     EffectOnce,
     OneIntentPerKey,
@@ -92,15 +95,6 @@ impl DefaultRule {
 
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|rule| rule.name() == name)
-    }
-
-    /// Its entry in `Run::heard`, which says whether it could have failed.
-    pub fn subscription(self) -> String {
-        format!("{}: writes to compare", self.name())
-    }
-
-    pub fn subscribed_as(entry: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|rule| rule.subscription() == entry)
     }
 }
 

@@ -316,10 +316,11 @@ fn situations(page: &mut String, results: &Results) {
     }
     listed(page, "Never reached", results.counts.situations.unreached());
     listed(page, "Required and never reached", results.missing().into_iter());
+    let unheard: Vec<_> = results.unheard_events().iter().map(ToString::to_string).collect();
     listed(
         page,
         "Not checked, because the rule never received the event",
-        results.unheard_events().iter().map(String::as_str),
+        unheard.iter().map(String::as_str),
     );
     for line in unwitnessed_rules(results, None) {
         listed(page, "Not checked", [line.as_str()].into_iter());

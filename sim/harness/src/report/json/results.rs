@@ -126,7 +126,7 @@ fn pretty(report: &dyn erased_serde::Serialize) -> String {
 }
 
 fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> String {
-    let unheard = results.counts.unheard();
+    let unheard: Vec<_> = results.counts.unheard().iter().map(ToString::to_string).collect();
     let findings = results.failures.iter().map(|failure| failure.finding.as_str());
     let replayed = results.corpus.iter().map(|replay| replay.found.as_str());
     let saved_plans = results.corpus.iter().map(|replay| Examined {

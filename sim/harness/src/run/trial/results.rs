@@ -6,7 +6,7 @@ use holdover_history::check::{DefaultRule, Evidence, NotJudged, Remark, RuleId};
 
 use super::Trial;
 use crate::check::wording::{Wording, remarks};
-use crate::rule::comparable_output;
+use crate::rule::Subscription;
 use crate::rule::witness::Witnesses;
 use crate::run::execution::Execution;
 use crate::run::staged::is_staging;
@@ -22,8 +22,8 @@ impl Trial<'_> {
         let mut subscriptions = Vec::new();
         for rule in self.driver.checked_rules() {
             subscriptions.push(match rule {
-                RuleId::Default(rule) => rule.subscription(),
-                RuleId::Named(rule) => comparable_output(rule),
+                RuleId::Default(rule) => Subscription::Writes(*rule),
+                RuleId::Named(rule) => Subscription::output(rule),
             });
         }
         subscriptions.sort();

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::identity::Identity;
+use super::migration;
 use crate::plan::format_2::migrate_roles;
 use crate::search::Shard;
 use crate::sweep::execution::Checkpoint;
@@ -91,8 +92,11 @@ impl ShardFile {
         if envelope.shard_sha256 != Some(hex::encode(Sha256::digest(&data))) {
             return Err("damaged: `shard_data` does not match its checksum".into());
         }
-        let mut file: Self = serde_json::from_str(&data)
-            .map_err(|error| format!("`shard_data`: {:.200}", error.to_string()))?;
+        let malformed =
+            |error: serde_json::Error| format!("`shard_data`: {:.200}", error.to_string());
+        let mut data = serde_json::from_str(&data).map_err(malformed)?;
+        migration::migrate(&mut data);
+        let mut file: Self = serde_json::from_value(data).map_err(malformed)?;
         if let ShardState::Finished(results) = &mut file.state {
             migrate_classes(results);
         }

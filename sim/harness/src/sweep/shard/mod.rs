@@ -3,6 +3,7 @@
 mod file;
 mod identity;
 mod merge;
+mod migration;
 
 pub use file::{ShardFile, ShardState};
 pub use identity::Identity;

@@ -1,0 +1,109 @@
+//! The shard results and checkpoints of releases up to 0.1.6.
+
+use holdover_history::check::DefaultRule;
+use serde_json::{Value, json};
+
+use crate::plan::format_2;
+use crate::rule::Subscription;
+
+/// Rewrites the JSON of a shard's state in its current form.
+pub(super) fn migrate(data: &mut Value) {
+    migrate_failures(data);
+    migrate_counts(data);
+}
+
+/// A checkpoint had each explanation as one text.
+fn migrate_failures(data: &mut Value) {
+    let failures = data.pointer_mut("/state/unfinished/collected/failures");
+    for failure in failures.and_then(Value::as_array_mut).into_iter().flatten() {
+        if let Some(stored) = failure.pointer_mut("/finding/broken/explanation")
+            && let Value::String(text) = stored
+        {
+            *stored = json!(format_2::explanation::parse(text));
+        }
+    }
+}
+
+fn migrate_counts(data: &mut Value) {
+    let rules = data.pointer("/state/finished/definition/rules").cloned();
+    let rules: Vec<(String, String)> =
+        rules.and_then(|rules| serde_json::from_value(rules).ok()).unwrap_or_default();
+    for path in ["/state/finished/counts", "/state/unfinished/collected/counts"] {
+        let Some(counts) = data.pointer_mut(path) else { continue };
+        for path in ["/subscriptions", "/situations/activity/unknown_runs"] {
+            if let Some(stored) = counts.pointer_mut(path)
+                && let Value::Object(by_text) = stored
+            {
+                let pair =
+                    |(text, value): (&String, &Value)| json!([subscription(text, &rules), value]);
+                *stored = by_text.iter().map(pair).collect();
+            }
+        }
+    }
+}
+
+/// Reads an entry such as `paid: charged`. The name of one of the declared `rules` may itself have a colon.
+fn subscription(text: &str, rules: &[(String, String)]) -> Subscription {
+    let declared = rules.iter().filter_map(|(name, _)| {
+        Some((name.as_str(), text.strip_prefix(name.as_str())?.strip_prefix(": ")?))
+    });
+    let Some((rule, need)) = declared.max_by_key(|(name, _)| name.len()).or(text.split_once(": "))
+    else {
+        return match text.strip_suffix(')').and_then(|rest| rest.split_once(" (")) {
+            Some((rule, part)) => Subscription::part(rule, part),
+            None => Subscription::Invariant { rule: text.into() },
+        };
+    };
+    if let Some(kind) = need.strip_suffix(" (in the runs that lack this receipt)")
+        && let Ok(kind) = serde_json::from_value(kind.into())
+    {
+        return Subscription::missing_receipt(rule, kind);
+    }
+    match (need, DefaultRule::named(rule)) {
+        ("output to compare", _) => Subscription::output(rule),
+        ("writes to compare", Some(rule)) => Subscription::Writes(rule),
+        _ => Subscription::event(rule, need),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use holdover_events::event::EventKind;
+
+    use super::*;
+    use crate::sweep::shard::{ShardFile, ShardState};
+
+    #[test]
+    fn each_kind_of_subscription_is_recovered() {
+        let rules = ["db", "db: same"].map(|name| (name.to_owned(), String::new()));
+        for (text, expected) in [
+            ("paid: charged or refunded", Subscription::event("paid", "charged or refunded")),
+            ("db: same: output to compare", Subscription::output("db: same")),
+            ("same-data: writes to compare", Subscription::Writes(DefaultRule::SameData)),
+            ("no-stale-effect", Subscription::Invariant { rule: "no-stale-effect".into() }),
+            ("no-stale-effect (in part)", Subscription::part("no-stale-effect", "in part")),
+            (
+                "single-holder: lease-ended (in the runs that lack this receipt)",
+                Subscription::missing_receipt("single-holder", EventKind::LeaseEnded),
+            ),
+        ] {
+            assert_eq!(subscription(text, &rules), expected);
+            assert_eq!(expected.to_string(), text);
+        }
+    }
+
+    #[test]
+    fn a_released_shard_has_typed_values_that_survive_rewriting() {
+        let shard = "/../../cli/tests/released/46d47f6c/shards/failing/shard-1-of-2.json";
+        let bytes = std::fs::read([env!("CARGO_MANIFEST_DIR"), shard].concat()).unwrap();
+        let released = ShardFile::parse(&bytes).unwrap();
+        let rewritten =
+            ShardFile::parse(&serde_json::to_vec(&released.envelope()).unwrap()).unwrap();
+        assert_eq!(json!(rewritten), json!(released));
+
+        let ShardState::Finished(results) = released.state else { panic!("it is finished") };
+        assert!(results.counts.subscriptions[&Subscription::Writes(DefaultRule::NoStaleEffect)]);
+        let explanation = &results.classes[0].expected.explanation;
+        assert_eq!((explanation.steps.len(), explanation.remedies.len()), (3, 2));
+    }
+}
