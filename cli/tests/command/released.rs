@@ -376,6 +376,15 @@ fn format_1_traces_lose_nothing() {
 }
 
 #[test]
+fn the_marks_of_a_trace_leave_its_logs() {
+    let text = read(sample("46d47f6c/trace.json"));
+    let trace = Trace::from_json("", &text).unwrap();
+    assert_eq!(trace.marks.len(), text.matches("RELEVANT").count());
+    assert_eq!((trace.marks[0].place.order, &*trace.marks[0].host), (2, "user"));
+    assert!(trace.logs.iter().all(|log| log.level != "RELEVANT"));
+}
+
+#[test]
 fn the_explanations_of_plans_and_traces_get_their_parts() {
     let trace = Trace::from_json("", &read(sample("46d47f6c/trace.json"))).unwrap();
     assert_eq!((trace.steps.len(), trace.notes.len()), (4, 1));

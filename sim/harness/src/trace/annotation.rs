@@ -1,18 +1,13 @@
 //! Adds a run's conversation to its trace: the kinds of responses, the texts of statements, and marks on the
 //! relevant entries.
-//!
-//! `Trace` cannot gain a field, so a mark is a log with a reserved level at the place of its entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::conversation::{Conversation, Entry};
 use super::excerpt::shortened;
-use super::{Log, Place, Trace};
+use super::{Mark, Place, Trace};
 use crate::evidence::Secrets;
 use crate::wire::{PacketId, http1};
-
-/// The level of a mark. Its text is a remark on the entry.
-pub(crate) const RELEVANT: &str = "RELEVANT";
 
 /// The most entries marked, apart from the rest of their transactions.
 const ENTRIES_MAX: usize = 30;
@@ -80,12 +75,12 @@ pub(super) fn annotate(
         }
         _ => None,
     }));
-    trace.logs.extend(marks);
-    trace.logs.sort_by_key(|log| log.place);
+    marks.sort_by_key(|mark| mark.place);
+    trace.marks = marks;
 }
 
-fn mark(place: Place, host: &str, text: String) -> Log {
-    Log { place, host: host.into(), level: RELEVANT.into(), text, spans: Vec::new() }
+fn mark(place: Place, host: &str, remark: String) -> Mark {
+    Mark { place, host: host.into(), remark }
 }
 
 /// The facts of a call that its two messages do not show.

@@ -94,6 +94,7 @@ impl Trace {
             events,
             messages,
             logs: Vec::new(),
+            marks: Vec::new(),
             faults,
             found: Some(found),
             explanation,

@@ -17,7 +17,7 @@
 //! # Ok::<(), holdover::plan::PlanError>(())
 //! ```
 
-pub(crate) mod annotation;
+mod annotation;
 mod comparison;
 pub(crate) mod conversation;
 #[cfg(feature = "model")]
@@ -78,6 +78,9 @@ pub struct Trace {
     /// The `tracing` output and the output of programs, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub logs: Vec<Log>,
+    /// The entries that the report of the failure shows, in order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub marks: Vec<Mark>,
     /// The injected faults and their durations.
     pub faults: Vec<FaultSpan>,
     /// The leases and fences.
@@ -138,6 +141,19 @@ impl From<Place> for (u64, u64) {
     }
 }
 
+/// Marks an event, a message or a line of output as relevant to the finding.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Mark {
+    /// The position of the entry.
+    pub place: Place,
+    /// The host of the entry.
+    pub host: String,
+    /// The facts that the entry does not show, if any.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub remark: String,
+}
+
 /// The finding of a trace.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -186,8 +202,9 @@ pub enum TraceError {
 impl Trace {
     /// The trace as JSON, on one line.
     pub fn to_json(&self) -> String {
+        let stored = migration::with_marks_in_logs(self);
         printable_json(
-            &serde_json::to_string(self).expect("a trace is plain data with names as keys"),
+            &serde_json::to_string(&stored).expect("a trace is plain data with names as keys"),
         )
     }
 
@@ -218,6 +235,7 @@ impl Trace {
                         .map_err(malformed)?;
                     trace.plan_format = plan::FORMAT;
                 }
+                migration::take_marks_from_logs(&mut trace);
                 if data["found"]["parts"].is_null() {
                     migration::recover_parts(&mut trace);
                 }

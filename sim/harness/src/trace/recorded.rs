@@ -52,6 +52,7 @@ impl Trace {
             events: told,
             messages: Vec::new(),
             logs: Vec::new(),
+            marks: Vec::new(),
             faults: Vec::new(),
             tenures: tenures(known().enumerate().map(|(index, event)| (place(index), event))),
             explanation: explanation(Some(&found)),

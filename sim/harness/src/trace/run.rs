@@ -120,6 +120,7 @@ impl Trace {
             hosts: hosts(run, &events),
             messages: messages.collect(),
             logs: notes.into_iter().filter_map(log).collect(),
+            marks: Vec::new(),
             events,
             tenures: tenures(known.iter().map(|(place, event)| (*place, event))),
             explanation: explanation(found.as_ref()),

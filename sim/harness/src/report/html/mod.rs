@@ -30,7 +30,6 @@ use serde::Serialize;
 use super::markup::escaped;
 use crate::plan::Plan;
 use crate::sweep::process_caveats;
-use crate::trace::annotation::RELEVANT;
 use crate::trace::{Message, Place, Trace};
 use finding::Finding;
 pub use sweep::{of_results, sweep};
@@ -67,8 +66,7 @@ impl<'a> Run<'a> {
     /// Removes the middle of each long series of messages from a conversation, so that a page does not grow
     /// with the duration of polling.
     fn new(trace: &'a Trace, heading: Option<&'a str>, differs: Option<Place>) -> Self {
-        let marks = trace.logs.iter().filter(|log| log.level == RELEVANT);
-        let mut kept: BTreeSet<_> = marks.map(|log| log.place).collect();
+        let mut kept: BTreeSet<_> = trace.marks.iter().map(|mark| mark.place).collect();
         let mut thinned = Cow::Borrowed(trace);
         if !kept.is_empty() {
             let mut series = BTreeMap::<_, Vec<_>>::new();

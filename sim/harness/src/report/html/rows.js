@@ -18,9 +18,8 @@ function linesOf(trace, like) {
   const lines = [];
   const broken = trace.found;
   // A run with requests or programs marks its relevant entries, each with a remark.
-  const isMark = ({ level }) => level === "RELEVANT";
-  const marks = new Map((trace.logs ?? []).filter(isMark).map(({ place, text }) => [place[1], text]));
-  const logs = (trace.logs ?? []).filter((log) => !isMark(log));
+  const marks = new Map((trace.marks ?? []).map(({ place, remark = "" }) => [place[1], remark]));
+  const logs = trace.logs ?? [];
   const isMarked = Boolean(broken) && marks.size > 0;
   const grounds = new Map((broken?.rests_on ?? []).map((event, nth) => [event, nth + 1]));
   const told = new Set();
