@@ -198,7 +198,7 @@ impl Sweep {
             // A test prints and saves one failure of each finding and site. A merge reports every class.
             let mut findings = BTreeSet::new();
             for example in examples.iter().filter(|one| {
-                findings.insert((&one.class.finding, outcome.tally.failure_site(one.run)))
+                findings.insert((&one.class.finding, outcome.observations.failure_site(one.run)))
                     || shard.is_some()
             }) {
                 let saved = &example.shown.saved;

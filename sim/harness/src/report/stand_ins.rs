@@ -36,7 +36,7 @@ pub(super) fn summary(results: &Results, detail: Detail) -> Vec<String> {
 }
 
 pub(super) fn lines(results: &Results, detail: Detail) -> Vec<String> {
-    let Some(activity) = results.counts.situations.activity() else { return Vec::new() };
+    let Some(activity) = results.counts.observations.activity() else { return Vec::new() };
     let (facts, interface) = (&activity.stand_ins, results.definition.interface);
     let hosts: BTreeSet<_> = facts.iter().map(|(host, ..)| host).collect();
     let mut lines: Vec<_> =

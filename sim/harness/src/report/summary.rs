@@ -192,7 +192,7 @@ fn rules(results: &Results) -> String {
     // A failure ends its run before the other rules, which is no gap.
     let passed = results.counts.runs_with_faults.saturating_sub(results.failures.len() as u64);
     let unskipped_runs = |rule| {
-        let skipped = results.counts.situations.activity()?.skipped_runs.get(rule)?;
+        let skipped = results.counts.observations.activity()?.skipped_runs.get(rule)?;
         Some(passed.saturating_sub(*skipped))
     };
     let names = results.held_rules().into_iter().map(|rule| {

@@ -99,10 +99,10 @@ fn indented(lines: &str) -> String {
 /// Reports one class of failures: its count, how it was shrunk, and its example as in [`failure`].
 pub fn example(example: &Example, outcome: &Outcome, again: &str, page: Page) -> String {
     let system = &outcome.sweep.system;
-    let site = outcome.tally.failure_site(example.run);
+    let site = outcome.observations.failure_site(example.run);
     let same = outcome.failures.iter().filter(|failure| {
         failure.finding.class() == example.class.finding
-            && outcome.tally.failure_site(failure.run) == site
+            && outcome.observations.failure_site(failure.run) == site
     });
     let remark = site_line(site) + &shrinking(&ClassRecord::of(system, example), same.count());
     let details = failure_details(system, &example.shown, page);

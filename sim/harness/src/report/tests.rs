@@ -15,7 +15,7 @@ use crate::stand_in::facts::Fact;
 use crate::stand_in::question::Question;
 use crate::sweep::results::Ending;
 use crate::sweep::verdict::Verdict;
-use crate::sweep::{Results, Tally};
+use crate::sweep::{Observations, Results};
 use crate::system::Depth;
 use crate::world::ReceiptSites;
 
@@ -45,8 +45,8 @@ fn sweep(depth: Option<Depth>, others: &[u64], fact: Option<Fact>) -> Results {
     results.definition.sites = [site(Depth::Effects, 0), site(Depth::Workload, 1)].into();
     results.counts.runs = activity.core_faults;
     results.counts.runs_with_faults = activity.core_faults;
-    results.counts.situations = Tally::new(&[]);
-    results.counts.situations.add_activity(activity);
+    results.counts.observations = Observations::recording();
+    results.counts.observations.add_activity(activity);
     results
 }
 
@@ -138,7 +138,7 @@ fn an_open_point_fails_only_a_strict_sweep() {
     let mut unjudged = at_effects(None);
     let mut takeover = Activity::default();
     takeover.judged_runs.insert("no-stale-effect".into(), 0);
-    unjudged.counts.situations.add_activity(takeover);
+    unjudged.counts.observations.add_activity(takeover);
     let cases = vec![
         (unjudged, "no witness for no-stale-effect"),
         (at_effects(Some(question())), "1 open question"),
@@ -174,7 +174,7 @@ fn unjudged_takeovers_do_not_fail_a_selected_invariant() {
     activity.judged_runs.insert(rule.into(), 0);
     let mut results = at_effects(None);
     results.definition.required_rules = vec![vec![rule.into()]];
-    results.counts.situations.add_activity(activity);
+    results.counts.observations.add_activity(activity);
     assert_eq!(passes(&results), [true; 3]);
     assert_eq!(passes(&strict(results)), [false; 3]);
 }

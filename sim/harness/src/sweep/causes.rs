@@ -22,7 +22,7 @@ impl Results {
     pub(crate) fn by_cause(&self) -> Vec<Symptoms<'_>> {
         let mut symptoms: Vec<_> = self.bugs().collect();
         symptoms.sort_by_cached_key(|first| {
-            self.runs_like(first).map(|run| (self.counts.situations.rank(run), run)).min()
+            self.runs_like(first).map(|run| (self.counts.observations.rank(run), run)).min()
         });
         let mut groups = Vec::<Symptoms<'_>>::new();
         for symptom in symptoms {
@@ -41,7 +41,7 @@ impl Results {
     }
 
     pub(crate) fn harm(&self, run: u64) -> Option<Harm> {
-        Some(self.counts.situations.impact(run)?.harm)
+        Some(self.counts.observations.impact(run)?.harm)
     }
 
     /// The worst harm of a symptom in any of its runs.
@@ -78,7 +78,7 @@ impl Results {
     }
 
     fn cause(&self, run: u64) -> Option<&Cause> {
-        self.counts.situations.impact(run)?.cause.as_ref()
+        self.counts.observations.impact(run)?.cause.as_ref()
     }
 
     fn runs_like(&self, first: &FailureRecord) -> impl Iterator<Item = u64> {

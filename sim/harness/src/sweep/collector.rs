@@ -15,7 +15,7 @@ use super::questions::QuestionPlans;
 use super::records::DivergenceRecord;
 use super::remarks::Remarks;
 use super::strikes::InjectedFaults;
-use super::{Divergence, EndsAt, Failure, Outcome, Progress, Strikes, Sweep, Tally};
+use super::{Divergence, EndsAt, Failure, Observations, Outcome, Progress, Strikes, Sweep, Tally};
 use crate::plan::Plan;
 use crate::rule::Subscription;
 use crate::run::{Activity, EVERYTHING_SETTLES, FailureSite, Finding, Run};
@@ -164,7 +164,7 @@ impl Collected {
     pub(super) fn first_failures(&self) -> Vec<(Failure, Option<FailureSite>)> {
         let mut seen = BTreeSet::new();
         let all =
-            self.failures.iter().map(|one| (one, self.counts.situations.failure_site(one.run)));
+            self.failures.iter().map(|one| (one, self.counts.observations.failure_site(one.run)));
         let first = all.filter(|(failure, site)| seen.insert((failure.finding.class(), *site)));
         first.map(|(failure, site)| (failure.clone(), site.cloned())).collect()
     }
@@ -206,7 +206,11 @@ impl Collector {
     pub(super) fn new(sweep: &Sweep, shard: Option<Shard>) -> Self {
         Self {
             collected: Collected {
-                counts: Counts { situations: Tally::new(&sweep.situations), ..Counts::default() },
+                counts: Counts {
+                    situations: Tally::new(&sweep.situations),
+                    observations: Observations::recording(),
+                    ..Counts::default()
+                },
                 run_digests: shard.map(|_| RunDigests::for_sweep_of(sweep.run_count())),
                 ..Collected::default()
             },
@@ -328,9 +332,9 @@ impl Collector {
         activity.follow_ups = feedback.is_follow_up.into();
         activity.failure_sites.extend(activity.failure_site.take().map(|site| (run, site)));
         activity.impacts.extend(activity.impact.take().map(|impact| (run, impact)));
-        counts.situations.add_activity(activity);
-        counts.situations.remarks.add(summary.remarks);
-        counts.situations.question_plans.add(summary.question_plans);
+        counts.observations.add_activity(activity);
+        counts.observations.remarks.add(summary.remarks);
+        counts.observations.question_plans.add(summary.question_plans);
         self.digests.update(digest);
         if let Some(digests) = run_digests {
             digests.push(digest);
@@ -392,6 +396,7 @@ impl Collector {
             failures: std::mem::take(&mut self.collected.failures),
             divergences: self.divergences,
             tally: counts.situations.clone(),
+            observations: counts.observations.clone(),
             unheard: unheard.iter().map(Subscription::to_string).collect(),
             unheard_subscriptions: unheard,
             digest: self.digests.finalize().into(),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Strikes, Tally};
+use super::{Observations, Strikes, Tally};
 use crate::rule::subscription::{Subscription, as_pairs};
 
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -15,6 +15,7 @@ pub(crate) struct Counts {
     pub(crate) events: u64,
     pub(crate) faults: Strikes,
     pub(crate) situations: Tally,
+    pub(crate) observations: Observations,
     /// Each event that a rule subscribes to, and whether it was received.
     #[serde(with = "as_pairs")]
     pub(crate) subscriptions: BTreeMap<Subscription, bool>,
@@ -28,6 +29,7 @@ impl Counts {
         self.events += other.events;
         self.faults.add(other.faults);
         self.situations.add(&other.situations);
+        self.observations.add(other.observations);
         self.add_subscriptions(other.subscriptions);
     }
 

@@ -17,12 +17,12 @@ pub(crate) struct Coverage {
 impl Results {
     /// Whether the run of a core fault failed, or `None` if it was not tried.
     pub(crate) fn core_result(&self, index: u64) -> Option<bool> {
-        self.counts.situations.activity()?.core_results.get(&index).copied()
+        self.counts.observations.activity()?.core_results.get(&index).copied()
     }
 
     /// The number of tried core faults that shared their run.
     pub(crate) fn packed(&self) -> u64 {
-        self.counts.situations.activity().map_or(0, |activity| activity.packed_faults)
+        self.counts.observations.activity().map_or(0, |activity| activity.packed_faults)
     }
 
     /// The coverage of each depth that has sites of its own. The shards of earlier releases have none.

@@ -53,12 +53,14 @@ impl Outcome {
         failures.sort_by_key(|failure| {
             (
                 self.sweep.system.is_reported_last(failure.finding.class()),
-                self.tally.rank(failure.run),
+                self.observations.rank(failure.run),
             )
         });
         for failure in failures {
-            let (finding, site) = (failure.finding.class(), self.tally.failure_site(failure.run));
-            let is_at_site = |example: &&mut Example| self.tally.failure_site(example.run) == site;
+            let (finding, site) =
+                (failure.finding.class(), self.observations.failure_site(failure.run));
+            let is_at_site =
+                |example: &&mut Example| self.observations.failure_site(example.run) == site;
             let class = Class::new(finding, &failure.plan);
             let known = examples.iter_mut().filter(is_at_site).find(|one| class.covers(&one.class));
             if let Some(known) = known {

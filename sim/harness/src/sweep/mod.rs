@@ -33,6 +33,7 @@ mod example;
 mod execution;
 mod injection;
 mod into_sweep;
+mod observations;
 mod once;
 mod outcome;
 pub(crate) mod questions;
@@ -71,6 +72,7 @@ pub use example::Example;
 #[doc(hidden)]
 pub use execution::{Checkpoint, Execution, Status};
 pub use into_sweep::IntoSweep;
+pub(crate) use observations::Observations;
 #[doc(hidden)]
 pub use once::Once;
 pub use outcome::{Failure, Outcome};

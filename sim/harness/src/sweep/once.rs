@@ -11,7 +11,7 @@ use super::divergence::origin::Recorder;
 use super::injection::Injections;
 use super::results::{Definition, Ending};
 use super::shown::{anchored, repeat, save_run};
-use super::{Results, Shown, Tally};
+use super::{Observations, Results, Shown};
 use crate::check::wording::remarks::clause;
 use crate::plan::handwritten::OPEN_HEAL_AT_US;
 use crate::plan::{Plan, PlanError, SavedPlan, StartUps};
@@ -110,11 +110,11 @@ impl Once {
             runs: 1,
             runs_with_faults: (!run.faults_fired.is_empty()).into(),
             events: run.records.len() as u64,
-            situations: Tally::new(&[]),
+            observations: Observations::recording(),
             ..Counts::default()
         };
         let unjudged_rules = std::mem::take(&mut activity.unjudged_rules);
-        counts.situations.add_activity(activity);
+        counts.observations.add_activity(activity);
         counts.add_subscriptions(run.heard.iter().cloned());
         let rules = system.rules(&plan.work)?;
         let census = census_recorders.try_recv().map_or_default(census::Recorder::finish);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Divergence, Strikes, Sweep, Tally};
+use super::{Divergence, Observations, Strikes, Sweep, Tally};
 use crate::plan::Plan;
 use crate::rule::Subscription;
 use crate::run::Finding;
@@ -54,6 +54,7 @@ pub struct Outcome {
     pub divergences: Vec<Divergence>,
     /// The number of runs that reached each situation.
     pub tally: Tally,
+    pub(crate) observations: Observations,
     /// The events that a rule subscribes to but never received, as `rule: event`. These parts of
     /// the rule were not checked.
     pub unheard: Vec<String>,
@@ -93,7 +94,8 @@ impl Outcome {
     /// confidence. Seeds that [share their boots](crate::system::System::shared_boots) count once.
     /// `None` if a run failed or none used a random seed.
     pub fn failure_rate_below(&self) -> Option<f64> {
-        rate_bound(self.tally.independent_of(self.seeds_drawn)).filter(|_| self.found_nothing())
+        rate_bound(self.observations.independent_of(self.seeds_drawn))
+            .filter(|_| self.found_nothing())
     }
 
     /// The first failure of each class of findings.
@@ -105,7 +107,7 @@ impl Outcome {
     /// The label of the request behind a failure, such as `POST /refund`. It exists if the system has
     /// programs, and events are the evidence.
     pub fn site_of(&self, failure: &Failure) -> Option<&str> {
-        self.tally.failure_site(failure.run).map(|site| site.label.as_str())
+        self.observations.failure_site(failure.run).map(|site| site.label.as_str())
     }
 }
 

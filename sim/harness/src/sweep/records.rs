@@ -7,7 +7,7 @@ use holdover_events::text::printable;
 use serde::{Deserialize, Serialize};
 
 use super::divergence::Clues;
-use super::{Divergence, Examination, Example, Failure, Replayed};
+use super::{Difference, Divergence, Examination, Example, Failure, Replayed};
 use crate::plan::{Class, Expected, Plan, SavedPlan};
 use crate::run::Finding;
 use crate::search::Origin;
@@ -55,12 +55,11 @@ pub(crate) struct DivergenceRecord {
 
 impl DivergenceRecord {
     pub(crate) fn of(divergence: &Divergence) -> Self {
-        let first = divergence.first.as_ref();
-        let moment = first.and_then(|first| first.one.as_ref().or(first.other.as_ref()));
+        let place = divergence.first.as_ref().and_then(Difference::place);
         Self {
             seed: divergence.seed.0,
-            at_ns: moment.map(|moment| nanoseconds(moment.at)),
-            host: moment.and_then(|moment| moment.host.as_deref()).map(str::to_owned),
+            at_ns: place.map(|(at, _)| nanoseconds(at)),
+            host: place.and_then(|(_, host)| host).map(str::to_owned),
             explanation: divergence.to_string(),
             clues: divergence.clues(),
         }

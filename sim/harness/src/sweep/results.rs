@@ -215,6 +215,7 @@ impl Results {
                 events: outcome.events,
                 faults: outcome.strikes.clone(),
                 situations: outcome.tally.clone(),
+                observations: outcome.observations.clone(),
                 subscriptions: received.chain(unheard).collect(),
             },
             failures: outcome
@@ -260,13 +261,13 @@ impl Results {
 
     /// The numbers of core faults and of follow-ups that were tried.
     pub(crate) fn tried(&self) -> (u64, u64) {
-        let activity = self.counts.situations.activity();
+        let activity = self.counts.observations.activity();
         activity.map_or((0, 0), |activity| (activity.core_faults, activity.follow_ups))
     }
 
     /// How far the passing runs looked ahead, if any did.
     pub(crate) fn reach(&self) -> Option<&Reach> {
-        Some(&self.counts.situations.activity()?.reach).filter(|reach| !reach.is_empty())
+        Some(&self.counts.observations.activity()?.reach).filter(|reach| !reach.is_empty())
     }
 
     pub(crate) fn runs_per_second(&self) -> f64 {
@@ -275,7 +276,7 @@ impl Results {
 
     /// The number of random seeds, counting those with one boot seed once.
     pub(crate) fn independent_runs(&self) -> u64 {
-        self.counts.situations.independent_of(self.counts.random_runs)
+        self.counts.observations.independent_of(self.counts.random_runs)
     }
 
     /// The bound for failures that do not depend on the boot seed, if runs shared any.
@@ -299,12 +300,12 @@ impl Results {
 
     /// The site of the failure of the run with this index.
     pub(crate) fn failure_site(&self, run: u64) -> Option<&FailureSite> {
-        self.counts.situations.failure_site(run)
+        self.counts.observations.failure_site(run)
     }
 
     /// Whether an interrupt came before the failing run with this index had been repeated.
     pub(crate) fn is_unconfirmed(&self, run: u64) -> bool {
-        self.counts.situations.activity().is_some_and(|all| all.unconfirmed_runs.contains(&run))
+        self.counts.observations.activity().is_some_and(|all| all.unconfirmed_runs.contains(&run))
     }
 
     /// The first failure of each finding and site.
@@ -323,7 +324,7 @@ impl Results {
 
     /// Each known failure, with the number of runs in which it occurred.
     pub(crate) fn known(&self) -> impl Iterator<Item = (&KnownFailure, u64)> {
-        let runs = |index| self.counts.situations.activity()?.known_runs.get(&index).copied();
+        let runs = |index| self.counts.observations.activity()?.known_runs.get(&index).copied();
         (0..).zip(&self.definition.known).map(move |(index, one)| (one, runs(index).unwrap_or(0)))
     }
 
@@ -331,7 +332,8 @@ impl Results {
     pub(crate) fn broad_known_warnings(&self) -> Vec<String> {
         /// The most sites that one warning lists.
         const SITES_MAX: usize = 8;
-        let sites = self.counts.situations.activity().into_iter().flat_map(|all| &all.known_sites);
+        let sites =
+            self.counts.observations.activity().into_iter().flat_map(|all| &all.known_sites);
         let warning = |(index, sites): (&usize, &BTreeSet<FailureSite>)| {
             let known = self.definition.known.get(*index)?;
             let entry = |site: &FailureSite| format!("`site = {:?}`", site.entry(sites));
@@ -370,11 +372,11 @@ impl Results {
         test_command: Option<&str>,
         replay_command: &dyn Fn(&Path) -> String,
     ) {
-        self.counts.situations.question_plans.save(plan_directory, test_command, replay_command);
+        self.counts.observations.question_plans.save(plan_directory, test_command, replay_command);
     }
 
     /// `None` for a single run, and for the shards of earlier releases.
     pub(crate) fn question_plan(&self, open: &OpenQuestion) -> Option<&QuestionPlan> {
-        self.counts.situations.question_plans.get(open)
+        self.counts.observations.question_plans.get(open)
     }
 }

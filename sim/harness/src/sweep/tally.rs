@@ -2,13 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use holdover_history::check::Harm;
 use serde::{Deserialize, Serialize};
 
-use super::questions::QuestionPlans;
-use super::remarks::Remarks;
-use crate::run::impact::Impact;
-use crate::run::{Activity, FailureSite};
 use crate::search::Origin;
 use crate::situation::Situation;
 
@@ -31,13 +26,6 @@ pub struct Tally {
     occurrences: Vec<Option<u64>>,
     /// The index of the first run that reached each situation.
     first_runs: Vec<Option<u64>>,
-    /// The remaining coverage, because `Outcome` cannot gain a field. Older shards did not record it.
-    #[serde(default)]
-    activity: Option<Activity>,
-    #[serde(default)]
-    pub(super) remarks: Remarks,
-    #[serde(default, skip_serializing_if = "QuestionPlans::is_empty")]
-    pub(super) question_plans: QuestionPlans,
 }
 
 impl Tally {
@@ -48,9 +36,6 @@ impl Tally {
             reached: situations.iter().map(unreached).collect(),
             occurrences: situations.iter().map(|one| one.is_counted.then_some(0)).collect(),
             first_runs: vec![None; situations.len()],
-            activity: Some(Activity::default()),
-            remarks: Remarks::default(),
-            question_plans: QuestionPlans::default(),
         }
     }
 
@@ -67,35 +52,6 @@ impl Tally {
         }
     }
 
-    pub(crate) fn add_activity(&mut self, more: Activity) {
-        if let Some(activity) = &mut self.activity {
-            activity.add(more);
-        }
-    }
-
-    pub(crate) fn activity(&self) -> Option<&Activity> {
-        self.activity.as_ref()
-    }
-
-    /// The site of the failure of the run with this index.
-    pub(crate) fn failure_site(&self, run: u64) -> Option<&FailureSite> {
-        self.activity()?.failure_sites.get(&run)
-    }
-
-    pub(crate) fn impact(&self, run: u64) -> Option<&Impact> {
-        self.activity()?.impacts.get(&run)
-    }
-
-    /// The place of a run's failure in a report. A rule that the user has written is assumed to guard data.
-    pub(crate) fn rank(&self, run: u64) -> Harm {
-        self.impact(run).map_or(Harm::WrongData, |impact| impact.harm)
-    }
-
-    /// The number of independent samples among `random_runs`: those with one boot seed count once.
-    pub(crate) fn independent_of(&self, random_runs: u64) -> u64 {
-        random_runs.saturating_sub(self.activity().map_or(0, Activity::repeated_boots))
-    }
-
     /// The required situations that are undefined or, if these are all of a sweep's runs, unreached.
     pub(super) fn missing<'a>(
         &self,
@@ -108,9 +64,6 @@ impl Tally {
 
     /// Adds another shard's coverage of the same situations.
     pub(super) fn add(&mut self, other: &Self) {
-        self.add_activity(other.activity.clone().unwrap_or_default());
-        self.remarks.add(other.remarks.clone());
-        self.question_plans.add(other.question_plans.clone());
         for (total, more) in self.occurrences.iter_mut().zip(&other.occurrences) {
             *total = total.map(|total| total + more.unwrap_or(0));
         }

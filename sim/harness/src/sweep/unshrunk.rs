@@ -71,7 +71,7 @@ impl UnshrunkPlans {
     ///
     /// Fails if the plan cannot be written. The unshrunk one then remains.
     pub fn replace(&mut self, example: &Example, outcome: &Outcome) -> Result<PathBuf, PlanError> {
-        let (saved, site) = (&example.shown.saved, outcome.tally.failure_site(example.run));
+        let (saved, site) = (&example.shown.saved, outcome.observations.failure_site(example.run));
         let is_same = |(one, own): &(ClassRecord, Option<FailureSite>)| {
             one.class.finding == saved.expected.finding && own.as_ref() == site
         };

@@ -208,7 +208,7 @@ impl Results {
 
     /// Describes the files that changed after a program had read them, if any.
     pub(crate) fn source_change(&self) -> Option<String> {
-        self.counts.situations.remarks.source_change()
+        self.counts.observations.remarks.source_change()
     }
 
     fn idle_advice(&self) -> &'static str {
@@ -237,13 +237,14 @@ impl Results {
 
     /// Whether no run had an event, traffic or an assertion.
     pub(crate) fn is_inactive(&self) -> bool {
-        let has_acted = self.counts.situations.activity().is_none_or(|activity| activity.has_acted);
+        let has_acted =
+            self.counts.observations.activity().is_none_or(|activity| activity.has_acted);
         self.decides_coverage() && self.counts.events == 0 && !has_acted
     }
 
     /// Whether the clients may fail, and nothing else could have.
     pub(crate) fn checks_nothing(&self) -> bool {
-        let activity = self.counts.situations.activity();
+        let activity = self.counts.observations.activity();
         self.decides_coverage()
             && self.counts.runs_with_faults > 0
             && activity.is_some_and(|activity| activity.relies_on_rules && !activity.has_assertion)
@@ -255,7 +256,7 @@ impl Results {
         if !self.decides_coverage() || self.was_interrupted() {
             return Vec::new();
         }
-        self.counts.situations.remarks.unreached_stand_ins()
+        self.counts.observations.remarks.unreached_stand_ins()
     }
 
     /// The clients that do the application's work themselves. They keep the exit code, because other faults do
@@ -287,7 +288,7 @@ impl Results {
     pub(crate) fn late_blind_spots(&self) -> Vec<BlindSpot> {
         let stand_ins = self.unreached_stand_ins().into_iter();
         let unreached = stand_ins.map(|name| BlindSpot::Unreached { stand_in: name.into() });
-        let shortfalls = self.counts.situations.remarks.shortfalls.iter().cloned();
+        let shortfalls = self.counts.observations.remarks.shortfalls.iter().cloned();
         let shortfalls =
             shortfalls.map(|(stand_in, needs)| BlindSpot::NeedsServer { stand_in, needs });
         shortfalls.chain(unreached).collect()
@@ -295,16 +296,16 @@ impl Results {
 
     /// Whether the only checks are assertions that may have stayed in a buffer.
     fn awaits_assertions(&self) -> bool {
-        let situations = &self.counts.situations;
+        let observations = &self.counts.observations;
         self.decides_coverage()
-            && situations.remarks.lacks_assertions()
-            && situations.activity().is_some_and(|activity| !activity.has_assertion)
+            && observations.remarks.lacks_assertions()
+            && observations.activity().is_some_and(|activity| !activity.has_assertion)
             && self.own_rules().is_empty()
     }
 
     /// The numbers of runs in which a client's failure was tolerated, and which such a failure ended.
     pub(crate) fn client_failures(&self) -> (u64, u64) {
-        let activity = self.counts.situations.activity();
+        let activity = self.counts.observations.activity();
         activity.map_or((0, 0), |activity| (activity.tolerated_runs, activity.aborted_runs))
     }
 
@@ -343,7 +344,8 @@ impl Results {
             }
         }
         // The default rules of stand-ins are optional only if something else could have failed.
-        let has_assertion = self.counts.situations.activity().is_some_and(|all| all.has_assertion);
+        let has_assertion =
+            self.counts.observations.activity().is_some_and(|all| all.has_assertion);
         if !has_assertion
             && !self.has_settled_routes()
             && self.questions().is_empty()
@@ -361,7 +363,7 @@ impl Results {
     }
 
     pub(crate) fn stand_in_facts(&self) -> impl Iterator<Item = &(String, String, Fact)> {
-        self.counts.situations.activity().into_iter().flat_map(|activity| &activity.stand_ins)
+        self.counts.observations.activity().into_iter().flat_map(|activity| &activity.stand_ins)
     }
 
     /// Whether the stand-ins have received only what may be repeated, and the user has said so of some route. The
@@ -422,7 +424,7 @@ impl Results {
             if let Some(Gap::Unmet(Need::ConditionalEffect, _)) = self.witness_gap(rule) {
                 return None;
             }
-            let activity = self.counts.situations.activity();
+            let activity = self.counts.observations.activity();
             let runs = match activity.and_then(|activity| activity.unknown_runs.get(entry)) {
                 Some(runs) => format!("{runs} of {}", counted(self.counts.runs, "run")),
                 None if self.counts.runs == 1 => "the run".into(),
@@ -434,7 +436,8 @@ impl Results {
 
     /// Whether a Rust system has stated nothing that must hold. In a system file, the clients are the user's tests.
     pub(crate) fn lacks_rule(&self) -> bool {
-        let has_assertion = self.counts.situations.activity().is_some_and(|all| all.has_assertion);
+        let has_assertion =
+            self.counts.observations.activity().is_some_and(|all| all.has_assertion);
         !self.definition.interface.is_file() && !has_assertion && self.own_rules().is_empty()
     }
 
@@ -449,7 +452,7 @@ impl Results {
         if self.is_witnessed_invariant(rule) {
             return None;
         }
-        self.counts.situations.activity()?.judged_runs.get(rule).copied()
+        self.counts.observations.activity()?.judged_runs.get(rule).copied()
     }
 
     /// The default rules of stand-ins that had nothing to compare.
@@ -590,7 +593,7 @@ impl Results {
 
     /// Each rule, with a name or value that it selects and the closest one that occurred.
     fn terms(&self) -> impl Iterator<Item = (&str, &str, &Closest)> {
-        let rules = self.counts.situations.activity().into_iter().flat_map(|all| &all.terms);
+        let rules = self.counts.observations.activity().into_iter().flat_map(|all| &all.terms);
         rules.flat_map(|(rule, terms)| {
             terms.iter().map(move |(term, closest)| (rule.as_str(), term.as_str(), closest))
         })
@@ -614,7 +617,7 @@ impl Results {
         if self.decides_coverage() {
             warnings.extend(self.term_warnings());
             warnings.extend(self.silent_hosts());
-            warnings.extend(self.counts.situations.remarks.warnings());
+            warnings.extend(self.counts.observations.remarks.warnings());
             warnings.extend(
                 self.late_blind_spots().iter().map(|spot| spot.note(self.definition.interface)),
             );
@@ -652,10 +655,10 @@ impl Results {
         if entries.len() > 0 && entries.all(|entry| entry.default_rule().is_some()) {
             return None;
         }
-        let hosts = self.counts.situations.activity()?.has_printed.iter();
+        let hosts = self.counts.observations.activity()?.has_printed.iter();
         let silent: Vec<_> = hosts
             .filter(|(_, has_printed)| !**has_printed)
-            .filter(|(host, _)| !self.counts.situations.remarks.exit_loops.contains(*host))
+            .filter(|(host, _)| !self.counts.observations.remarks.exit_loops.contains(*host))
             .map(|(host, _)| host.as_str())
             .collect();
         (!silent.is_empty()).then(|| {

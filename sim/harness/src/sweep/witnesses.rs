@@ -7,7 +7,7 @@ use crate::rule::witness::{Gap, Witnesses};
 
 impl Results {
     fn witnesses(&self) -> Option<&Witnesses> {
-        Some(&self.counts.situations.activity()?.witnesses)
+        Some(&self.counts.observations.activity()?.witnesses)
     }
 
     pub(super) fn reads_receipts(&self, rule: &str) -> bool {

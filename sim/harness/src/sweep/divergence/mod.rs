@@ -8,10 +8,8 @@ mod cause;
 pub(super) mod origin;
 
 use std::fmt;
+use std::time::Duration;
 
-use serde::Serialize;
-
-use crate::evidence::Evidence;
 use crate::plan::Plan;
 use crate::random::Seed;
 use crate::run::{Run, run_with};
@@ -35,8 +33,7 @@ pub struct Divergence {
 
 /// The first moment at which two runs differ.
 ///
-/// If the runs' output differs too, each moment is an event that shows its run's line, with the host and
-/// time of the earlier difference.
+/// If only the runs' output differs, it has no moments, and `Display` shows the first such line.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Difference {
     /// The number of identical moments before it.
@@ -45,6 +42,8 @@ pub struct Difference {
     pub one: Option<Moment>,
     /// The moment in the second run; `None` if that run had ended.
     pub other: Option<Moment>,
+    /// The first line of output that differs.
+    line: Option<DifferingLine>,
 }
 
 impl Difference {
@@ -56,6 +55,7 @@ impl Difference {
             same_before,
             one: one.cloned(),
             other: other.cloned(),
+            line: None,
         })
     }
 
@@ -63,61 +63,39 @@ impl Difference {
     pub(super) fn of_runs(one: &Recording, other: &Recording) -> Option<Self> {
         let moments = Self::between(&one.run.trace, &other.run.trace);
         let Some(line) = DifferingLine::between(one, other) else { return moments };
-        let first = moments.as_ref().and_then(Self::earliest).filter(|moment| moment.at < line.at);
-        let (at, host) = first.map_or_else(
-            || (line.at, Some(line.host.as_str().into())),
-            |it| (it.at, it.host.clone()),
-        );
-        let [first, second] = line.texts.clone().map(|text| {
-            let printed = Printed { text, line: line.clone(), moments: moments.clone() };
-            Some(Moment { at, host: host.clone(), what: What::Event(Evidence::new(printed)) })
-        });
-        let same_before = moments.map_or(one.run.trace.len(), |moments| moments.same_before);
-        Some(Self { same_before, one: first, other: second })
+        let (same_before, line) = (one.run.trace.len(), Some(line));
+        Some(match moments {
+            Some(moments) => Self { line, ..moments },
+            None => Self { same_before, one: None, other: None, line },
+        })
     }
 
     fn earliest(&self) -> Option<&Moment> {
         self.one.iter().chain(&self.other).min_by_key(|moment| moment.at)
     }
 
-    fn printed(&self) -> Option<&Printed> {
-        let What::Event(event) = &self.one.as_ref()?.what else { return None };
-        event.get()
+    /// The differing line, unless a difference in events and packets precedes it.
+    fn leading_line(&self) -> Option<&DifferingLine> {
+        self.line.as_ref().filter(|line| self.earliest().is_none_or(|moment| line.at <= moment.at))
+    }
+
+    /// The time and the host at which the runs first differ.
+    pub(super) fn place(&self) -> Option<(Duration, Option<&str>)> {
+        if let Some(line) = self.leading_line() {
+            return Some((line.at, Some(&line.host)));
+        }
+        let moment = if self.line.is_some() {
+            self.earliest()
+        } else {
+            self.one.as_ref().or(self.other.as_ref())
+        };
+        moment.map(|moment| (moment.at, moment.host.as_deref()))
     }
 
     fn clues(&self) -> Clues {
-        match self.printed() {
-            Some(printed) => printed.earlier().map_or(Clues::of_line(&printed.line), Self::clues),
+        match self.leading_line() {
+            Some(line) => Clues::of_line(line),
             None => Clues::of_moments(self.one.as_ref(), self.other.as_ref()),
-        }
-    }
-}
-
-/// A line of output as an event. It carries the whole comparison, because [`Difference`] cannot gain a
-/// field.
-#[derive(Serialize)]
-struct Printed {
-    text: Option<String>,
-    #[serde(skip)]
-    line: DifferingLine,
-    /// The first difference in events and packets.
-    #[serde(skip)]
-    moments: Option<Difference>,
-}
-
-impl Printed {
-    /// The difference in events and packets, if it precedes the line.
-    fn earlier(&self) -> Option<&Difference> {
-        let is_earlier = |moment: &Moment| moment.at < self.line.at;
-        self.moments.as_ref().filter(|moments| moments.earliest().is_some_and(is_earlier))
-    }
-}
-
-impl fmt::Debug for Printed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.text {
-            Some(text) => write!(f, "Printed {text:?}"),
-            None => f.write_str("Printed nothing more"),
         }
     }
 }
@@ -183,12 +161,14 @@ fn has_rows(moment: &Moment) -> bool {
 
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(printed) = self.printed() {
-            let line = &printed.line;
-            return match (printed.earlier(), &printed.moments) {
-                (Some(moments), _) => write!(f, "{moments}\nAfter that, {line}"),
-                (None, Some(moments)) => write!(f, "{line}\nIn events and packets, {moments}"),
-                (None, None) => write!(f, "{line}\nThe runs then end with different findings"),
+        if let Some(line) = &self.line {
+            let moments = Self { line: None, ..self.clone() };
+            return if self.earliest().is_none() {
+                write!(f, "{line}\nThe runs then end with different findings")
+            } else if self.leading_line().is_some() {
+                write!(f, "{line}\nIn events and packets, {moments}")
+            } else {
+                write!(f, "{moments}\nAfter that, {line}")
             };
         }
         write!(f, "the first difference, after {} equal moments, is at ", self.same_before)?;

@@ -147,12 +147,12 @@ fn sum(shards: Vec<Results>) -> Option<Results> {
     })?;
     whole.failures.sort_by_key(|failure| failure.run);
     whole.divergences.sort_by_key(|(run, _)| *run);
-    whole.classes.sort_by_key(|class| (whole.counts.situations.rank(class.run), class.run));
+    whole.classes.sort_by_key(|class| (whole.counts.observations.rank(class.run), class.run));
     Some(Results { shard: None, run_digests: None, digest, caveats, ..whole })
 }
 
 fn keep_smallest(Results { classes, counts, .. }: &mut Results, new: ClassRecord) {
-    let site = |class: &ClassRecord| counts.situations.failure_site(class.run);
+    let site = |class: &ClassRecord| counts.observations.failure_site(class.run);
     let is_same = |known: &&mut ClassRecord| known.class == new.class && site(known) == site(&new);
     let Some(known) = classes.iter_mut().find(is_same) else {
         return classes.push(new);

@@ -30,7 +30,13 @@ fn migrate_counts(data: &mut Value) {
         rules.and_then(|rules| serde_json::from_value(rules).ok()).unwrap_or_default();
     for path in ["/state/finished/counts", "/state/unfinished/collected/counts"] {
         let Some(counts) = data.pointer_mut(path) else { continue };
-        for path in ["/subscriptions", "/situations/activity/unknown_runs"] {
+        // The observations were further keys of `situations`. Each of the two types ignores the other's keys.
+        if let Some(situations) = counts.get("situations").cloned()
+            && let Some(counts) = counts.as_object_mut()
+        {
+            counts.entry("observations").or_insert(situations);
+        }
+        for path in ["/subscriptions", "/observations/activity/unknown_runs"] {
             if let Some(stored) = counts.pointer_mut(path)
                 && let Value::Object(by_text) = stored
             {
@@ -103,6 +109,7 @@ mod tests {
 
         let ShardState::Finished(results) = released.state else { panic!("it is finished") };
         assert!(results.counts.subscriptions[&Subscription::Writes(DefaultRule::NoStaleEffect)]);
+        assert!(results.failure_site(results.failures[0].run).is_some());
         let explanation = &results.classes[0].expected.explanation;
         assert_eq!((explanation.steps.len(), explanation.remedies.len()), (3, 2));
     }
