@@ -53,7 +53,7 @@ type AddHost = Box<dyn Fn(&mut World) + Send + Sync>;
 /// Its `Debug` output is part of the cache's key.
 pub(super) struct BuiltInHost {
     identity: String,
-    /// `Program` was released as unwind safe.
+    /// A test may pass a `Program` to `catch_unwind`.
     add: AssertUnwindSafe<AddHost>,
 }
 

@@ -45,7 +45,11 @@ async fn borrow() -> Result<Bytes, Box<dyn Error>> {
     let (mut library, connection) = client::conn::http1::handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection);
     let request = Request::get("/book").header("host", "library").body(Empty::<Bytes>::new())?;
-    Ok(library.send_request(request).await?.into_body().collect().await?.to_bytes())
+    let response = library.send_request(request).await?;
+    if !response.status().is_success() {
+        return Err(response.status().to_string().into());
+    }
+    Ok(response.into_body().collect().await?.to_bytes())
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]

@@ -20,22 +20,30 @@ enum Counted {
     Unknown,
 }
 
+async fn connect(client: &Client) -> ConnectionManager {
+    loop {
+        if let Ok(connection) = ConnectionManager::new(client.clone()).await {
+            return connection;
+        }
+    }
+}
+
 /// A client that increments a visitor counter once a second.
 fn door() -> Closure {
     holdover::system("redis", |world| {
         world.program("counter", Redis::new());
         world.client("door", || async {
             let client = Client::open("redis://counter").unwrap();
-            let mut counter = loop {
-                if let Ok(counter) = ConnectionManager::new(client.clone()).await {
-                    break counter;
-                }
-            };
+            let mut counter = connect(&client).await;
             let (mut visitors, mut known) = (0, 0);
             while visitors < 10 || known == 0 {
                 visitors += 1;
                 let count: RedisResult<i64> = counter.incr("visitors", 1).await;
                 emit(count.as_ref().map_or(Counted::Unknown, |count| Counted::To(*count)));
+                // The manager keeps its connection to a server that a failover has made a replica.
+                if count.as_ref().is_err_and(|error| error.code() == Some("READONLY")) {
+                    counter = connect(&client).await;
+                }
                 if let Ok(count) = count {
                     let possible = known + 1..=visitors;
                     ensure!("once", possible.contains(&count), "{count}, and not {possible:?}");
