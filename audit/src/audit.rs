@@ -50,14 +50,6 @@ impl<S: Source> Audit<S> {
         &self.merge.findings.citations
     }
 
-    /// Declares that every event so far has been read, including those of silent hosts.
-    ///
-    /// Call this when followed logs have been idle for a moment. If all lines have an `order`,
-    /// violations that consist of a missing line are then reported.
-    pub fn catch_up(&mut self) {
-        self.merge.catch_up();
-    }
-
     /// Decides all pending findings and returns the report.
     pub fn finish(self) -> Report {
         self.conclude().report

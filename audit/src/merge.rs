@@ -167,13 +167,6 @@ impl Merge {
         }
     }
 
-    pub(crate) fn catch_up(&mut self) {
-        if self.is_ordered {
-            self.resources.catch_up(&mut self.findings);
-            self.operations.catch_up(&mut self.findings);
-        }
-    }
-
     pub(crate) fn conclude(mut self) -> Conclusion {
         while let Some(Reverse((_, source))) = self.turns.pop() {
             self.take(source);

@@ -343,13 +343,6 @@ impl Operations {
         self.free.push(place);
     }
 
-    /// Checks pending violations again, now that all earlier lines have been read.
-    pub(crate) fn catch_up(&mut self, findings: &mut Findings) {
-        for operation in self.all.iter_mut().filter(|one| !one.sketch.is_plain(Rest::Later)) {
-            operation.case().judge(ASKED, Rest::Later, findings);
-        }
-    }
-
     /// Returns whether some operations were too far apart to be compared.
     pub(crate) fn exceeds_window(&self) -> bool {
         self.names.has_forgotten()

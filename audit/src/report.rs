@@ -150,7 +150,7 @@ pub struct Report {
 
 impl Report {
     /// The number of entries of each kind that are listed. All are counted.
-    pub const FINDINGS_MAX: usize = 100;
+    pub(crate) const FINDINGS_MAX: usize = 100;
 
     /// Whether nothing is broken, nothing undetermined, and every line could be read.
     pub fn is_clean(&self) -> bool {

@@ -126,13 +126,6 @@ impl Resources {
         }
     }
 
-    /// Checks pending violations again, now that all earlier lines have been read.
-    pub(crate) fn catch_up(&mut self, findings: &mut Findings) {
-        for resource in self.all.iter_mut().filter(|resource| resource.is_pending) {
-            resource.is_pending = resource.case.judge(ASKED, Rest::Later, findings);
-        }
-    }
-
     pub(crate) fn close(&mut self, rest: Rest, findings: &mut Findings) {
         for resource in &mut self.all {
             resource.close(rest, findings);

@@ -159,26 +159,6 @@ fn a_violation_in_a_growing_log_is_found_before_it_ends() {
 }
 
 #[test]
-fn a_missing_line_is_reported_once_all_sources_catch_up() {
-    let intent = hash('1');
-    let about = format!(r#""intent_hash":"{intent}","resource":"routes""#);
-    let dispatched = r#""event":"dispatched","operation_id":"op-1","worker":"A","epoch":1"#;
-    let claimed = r#""event":"operation-claimed","operation_id":"op-2""#;
-    let other = format!(r#""intent_hash":"{}","resource":"limits""#, hash('2'));
-    let ledger = file(&[format!(r#""order":1,{claimed},{other}"#)]);
-    let others = file(&[
-        format!(r#""order":2,"event":"intent-requested",{about}"#),
-        format!(r#""order":3,{dispatched},{about}"#),
-    ]);
-    let files = [ledger, others].map(|file| File { is_growing: true, ..file });
-    let mut audit = Audit::new(&Design::default(), files.into());
-    assert!(matches!(audit.step(), Step::Waiting), "the claim may be on its way");
-    audit.catch_up();
-    let Step::Found(finding) = audit.step() else { panic!("nothing was found") };
-    assert_eq!(finding.invariant, InvariantId::ClaimBeforeDispatch);
-}
-
-#[test]
 fn an_unfinished_operation_is_reported_without_a_violation() {
     let intent = hash('1');
     let lines = [

@@ -66,8 +66,7 @@ impl Arguments {
     /// # Errors
     ///
     /// Returns an error if `--jobs` is out of range.
-    #[doc(hidden)]
-    pub fn job_count(&self) -> Result<usize, Problem> {
+    pub(crate) fn job_count(&self) -> Result<usize, Problem> {
         self.resources.jobs.count()
     }
 
@@ -78,7 +77,7 @@ impl Arguments {
 
     /// Limits the test to its planned runs.
     #[must_use]
-    pub fn without_seeds(self) -> Self {
+    pub(crate) fn without_seeds(self) -> Self {
         Self { seeds: Some(0), ..self }
     }
 }

@@ -27,8 +27,7 @@ impl Arguments {
     /// # Errors
     ///
     /// Returns an error if `--jobs` is out of range.
-    #[doc(hidden)]
-    pub fn job_count(&self) -> Result<usize, Problem> {
+    pub(crate) fn job_count(&self) -> Result<usize, Problem> {
         self.jobs.count()
     }
 }

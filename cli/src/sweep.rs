@@ -146,8 +146,7 @@ impl Arguments {
     /// # Errors
     ///
     /// Returns an error if `--jobs` is out of range.
-    #[doc(hidden)]
-    pub fn job_count(&self) -> Result<usize, Problem> {
+    pub(crate) fn job_count(&self) -> Result<usize, Problem> {
         self.resources.jobs.count()
     }
 
@@ -165,7 +164,7 @@ impl Arguments {
 
     /// Sets the text from which the system was loaded. Shards of one sweep must agree on it.
     #[must_use]
-    pub fn for_source(self, source: &str) -> Self {
+    pub(crate) fn for_source(self, source: &str) -> Self {
         Self { source: source.into(), ..self }
     }
 
@@ -178,17 +177,15 @@ impl Arguments {
     }
 
     /// Sets the number of runs, unless the user has chosen a length.
-    #[doc(hidden)]
     #[must_use]
-    pub fn with_default_runs(self, runs: u64) -> Self {
+    pub(crate) fn with_default_runs(self, runs: u64) -> Self {
         let default = self.duration.is_none().then(|| runs.to_string());
         Self { seeds: self.seeds.or(default), ..self }
     }
 
     /// Ends the sweep after its first run with a fault, unless that run or a flag gives it something to check.
-    #[doc(hidden)]
     #[must_use]
-    pub fn with_nothing_to_check(self) -> Self {
+    pub(crate) fn with_nothing_to_check(self) -> Self {
         Self { checks_nothing: true, ..self }
     }
 
@@ -213,7 +210,7 @@ impl Arguments {
     /// # Errors
     ///
     /// Returns an error if a plan or report cannot be saved.
-    pub fn run_unshrunk(self, sweep: &Sweep) -> Result<Verdict, Problem> {
+    pub(crate) fn run_unshrunk(self, sweep: &Sweep) -> Result<Verdict, Problem> {
         let (store, draft) = (self.open_store()?, self.start_draft(&sweep.system.name())?);
         let arguments = Self { no_shrink: true, duration: None, ..self };
         let sweep = sweep.clone().stopped_by(interrupt::flag()?);

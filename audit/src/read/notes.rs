@@ -75,7 +75,7 @@ impl fmt::Display for Trouble {
 
 impl Notes {
     /// The number of troubles that are stored. All are counted.
-    pub const TROUBLES_MAX: usize = 100;
+    pub(crate) const TROUBLES_MAX: usize = 100;
 
     fn kept(&self) -> MutexGuard<'_, Kept> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)

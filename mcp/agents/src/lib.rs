@@ -29,7 +29,7 @@ mod workload;
 
 pub use answers::OWN_ANSWER;
 pub use call::{Attempt, Call, Fields, ResponseText};
-pub use client::{PROTOCOL_OUTPUT, Transport};
+pub use client::Transport;
 pub use discovery::Listing;
 pub use effects::DONE_ONCE;
 #[doc(hidden)]

@@ -539,7 +539,7 @@ impl Workload {
     }
 
     /// Whether the effects can be listed.
-    pub fn has_effect_source(&self) -> bool {
+    pub(crate) fn has_effect_source(&self) -> bool {
         self.options.effects.is_some()
     }
 

@@ -22,7 +22,7 @@ use crate::role::worker::Worker;
 use crate::role::{Actor, Context, Delay, Entropy, Message, Output, Role, Signal};
 
 /// The lease duration, which is one tick of the shared clock.
-pub const LEASE_TERM: Duration = Duration::from_secs(1);
+pub(crate) const LEASE_TERM: Duration = Duration::from_secs(1);
 
 /// The initial clock reading in lease terms. It is positive so that clocks can be set back.
 const TERMS_BEFORE: i32 = 8;

@@ -101,12 +101,12 @@ impl<'a> Asked<'a, Design> {
     }
 
     /// Whether takeover needs no operator. This is the only claim that affects the roles.
-    pub fn takes_over_automatically(self) -> bool {
+    pub(crate) fn takes_over_automatically(self) -> bool {
         self.guarantee().automatic_takeover()
     }
 
     /// Whether an operation can count as committed without a receipt.
-    pub fn completes_without_receipt(self) -> bool {
+    pub(crate) fn completes_without_receipt(self) -> bool {
         self.recovery().on_timeout() == OnTimeout::AssumeSucceeded
             || self.recovery().reconcile_by() == ReconcileBy::ResourceState
     }

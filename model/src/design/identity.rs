@@ -117,7 +117,7 @@ impl AllocatedBy {
 impl Asked<'_, IdentitySettings> {
     /// Whether intent hashes are compared in transit. This requires an identity that covers the
     /// whole intent.
-    pub fn compares_hashes(self) -> bool {
+    pub(crate) fn compares_hashes(self) -> bool {
         self.on_mismatch() == OnMismatch::Block && self.binds().is_everything()
     }
 }

@@ -115,7 +115,7 @@ impl Destination {
     }
 
     /// Returns whether this attempt's mutation is pending.
-    pub fn is_inside(&self, operation_id: &OperationId, attempt_id: AttemptId) -> bool {
+    pub(crate) fn is_inside(&self, operation_id: &OperationId, attempt_id: AttemptId) -> bool {
         self.inside.contains_key(&(operation_id.clone(), attempt_id))
     }
 

@@ -82,11 +82,6 @@ impl Ledger {
         Self::default()
     }
 
-    /// Returns whether this worker's claim found no entry and is waiting to be inserted.
-    pub fn is_inserting(&self, intent_hash: IntentHash, worker: &WorkerId) -> bool {
-        self.inserting.contains_key(&(intent_hash, worker.clone()))
-    }
-
     /// Returns the entry of an operation.
     pub fn entry(&self, operation_id: &OperationId) -> Option<&Entry> {
         self.entries.get(operation_id).map(|entry| &**entry)

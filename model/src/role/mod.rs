@@ -31,7 +31,8 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub use message::{Actor, Answer, Consent, EntryView, Message};
+pub(crate) use message::EntryView;
+pub use message::{Actor, Answer, Consent, Message};
 pub use signal::{Delay, Signal};
 
 use crate::design::Design;
@@ -61,7 +62,7 @@ pub struct Entropy<'a> {
 
 impl<'a> Entropy<'a> {
     /// Wraps `number`, and sets `is_drawn` when it is used.
-    pub fn noting(number: u64, is_drawn: &'a Cell<bool>) -> Self {
+    pub(crate) fn noting(number: u64, is_drawn: &'a Cell<bool>) -> Self {
         Self { number, is_drawn: Some(is_drawn) }
     }
 

@@ -136,7 +136,7 @@ impl Worker {
     }
 
     /// Returns whether the worker has no jobs and no leases.
-    pub fn is_unoccupied(&self) -> bool {
+    pub(crate) fn is_unoccupied(&self) -> bool {
         self.jobs.is_empty() && self.holdings.is_empty()
     }
 
@@ -146,7 +146,7 @@ impl Worker {
     }
 
     /// Returns whether any job is waiting for a lease.
-    pub fn awaits_lease(&self) -> bool {
+    pub(crate) fn awaits_lease(&self) -> bool {
         self.jobs.values().any(|job| job.stage == Stage::Acquiring)
     }
 
@@ -172,17 +172,17 @@ impl Worker {
     }
 
     /// Returns whether this job has seen that its expected version is gone.
-    pub fn finds_state_gone(&self, key: IntentHash) -> bool {
+    pub(crate) fn finds_state_gone(&self, key: IntentHash) -> bool {
         self.jobs.get(&key).is_some_and(|job| job.is_state_gone)
     }
 
     /// Returns whether every other job has a lease.
-    pub fn others_have_leases(&self, key: IntentHash) -> bool {
+    pub(crate) fn others_have_leases(&self, key: IntentHash) -> bool {
         self.jobs.iter().all(|(other, job)| *other == key || job.holder.is_some())
     }
 
     /// Returns the outcome that this job is waiting for.
-    pub fn awaited_fate(&self, key: IntentHash) -> Option<Fate> {
+    pub(crate) fn awaited_fate(&self, key: IntentHash) -> Option<Fate> {
         match self.jobs.get(&key)?.stage {
             Stage::Confirming(attempt) | Stage::InFlight(attempt) => Some(Fate::OfTry(attempt)),
             Stage::Reconciling(attempt) => Some(Fate::UpTo(attempt)),
@@ -266,14 +266,14 @@ impl Authority {
     }
 
     /// Returns whether a grant to this worker is waiting for the fence to be installed.
-    pub fn is_installing_for(&self, worker: &str) -> bool {
+    pub(crate) fn is_installing_for(&self, worker: &str) -> bool {
         self.tenures.values().any(|tenure| {
             matches!(&tenure.phase, Phase::Installing(lease) if lease.worker.as_str() == worker)
         })
     }
 
     /// Returns whether a fence acknowledgement can no longer have an effect.
-    pub fn has_done_with(&self, resource: &ResourceId, epoch: Epoch, sealed: bool) -> bool {
+    pub(crate) fn has_done_with(&self, resource: &ResourceId, epoch: Epoch, sealed: bool) -> bool {
         let Tenure { phase, last_epoch, .. } = self.tenure(resource);
         let is_awaited = match phase {
             Phase::Installing(lease) => lease.epoch <= epoch,

@@ -61,10 +61,10 @@ pub enum Arrival {
 }
 
 /// One attempt of one operation.
-pub type Try = (OperationId, AttemptId);
+pub(crate) type Try = (OperationId, AttemptId);
 
 /// Returns the attempt that `event` commits, rejects or replays, if any.
-pub fn decided(event: &Event) -> Option<Try> {
+pub(crate) fn decided(event: &Event) -> Option<Try> {
     match event {
         Event::EffectCommitted { receipt, .. } => {
             Some((receipt.operation_id.clone(), receipt.attempt_id))

@@ -7,5 +7,6 @@ mod race;
 mod rows;
 mod takeover;
 
-pub use arrival::{Arrival, Try, decided};
+pub use arrival::Arrival;
+pub(crate) use arrival::{Try, decided};
 pub use rows::{CHECKLIST, FIXTURE, RACES, handover};

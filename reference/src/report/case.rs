@@ -2,32 +2,11 @@
 
 use holdover_harness::report::case::{Came, Case};
 use holdover_model::check::rollout::Rollout;
-use holdover_model::check::{
-    Counterexample, Judgement, RuleStatus, RuleVerdict, RuleVerdicts, Verdict,
-};
-use holdover_model::invariant::InvariantId;
+use holdover_model::check::{Counterexample, Judgement, RuleStatus, RuleVerdict, RuleVerdicts};
 
 use crate::zoo::Specimen;
 
 /// Returns one case per invariant, and one for whether the search finished.
-pub fn of_verdict(verdict: &Verdict) -> Vec<Case> {
-    let group = format!("{}.check", verdict.design);
-
-    let of_invariant = InvariantId::ALL.iter().map(|invariant| {
-        let came = match (&verdict.counterexample, verdict.verdict) {
-            (Some(found), _) if found.violation.invariant == *invariant => failed(found),
-            (None, Judgement::Safe) => Came::Passed,
-            (Some(_), _) => {
-                Came::Skipped { why: "the search stopped at another invariant's violation".into() }
-            }
-            (None, _) => Came::Skipped { why: "the search was incomplete".into() },
-        };
-        Case::new(&group, invariant.as_str(), invariant.holds_when(), came)
-    });
-    of_invariant.chain([exhausted(&group, verdict.verdict)]).collect()
-}
-
-/// Like [`of_verdict`], with an independent result for each invariant.
 pub fn of_rules(found: &RuleVerdicts) -> Vec<Case> {
     rule_cases(&format!("{}.check", found.first.design), &found.rules, found.first.verdict)
 }

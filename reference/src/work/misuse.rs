@@ -139,7 +139,7 @@ impl Change {
     }
 
     /// Whether two intents differ in this field only.
-    pub fn is_all_that_differs(self, one: &Intent, other: &Intent) -> bool {
+    pub(crate) fn is_all_that_differs(self, one: &Intent, other: &Intent) -> bool {
         one != other && self.taken_from(other, one) == *other
     }
 

@@ -17,7 +17,8 @@ pub use effect::{Effect, resources};
 pub use generate::Profile;
 pub use intervention::Intervention;
 pub use misuse::{Change, Forgery, Misuse};
-pub use strategy::{any, any_for, tasks};
+pub(crate) use strategy::any_for;
+pub use strategy::{any, tasks};
 pub use timing::Timing;
 
 use crate::hosts::AGENTS;

@@ -33,7 +33,7 @@ pub fn any() -> impl Strategy<Value = Work> {
 }
 
 /// Generates workloads for `design`.
-pub fn any_for(design: Design) -> impl Strategy<Value = Work> {
+pub(crate) fn any_for(design: Design) -> impl Strategy<Value = Work> {
     tasks(1..=6).prop_map(move |tasks| Work::new(&design, tasks))
 }
 

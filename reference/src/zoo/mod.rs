@@ -10,7 +10,7 @@ use holdover_model::invariant::InvariantId;
 use holdover_model::parallel;
 use serde::Serialize;
 
-pub use strategy::{any_change, any_design, random_design};
+pub use strategy::{any_design, random_design};
 
 /// One design's actual and expected verdict.
 #[derive(Clone, PartialEq, Debug, Serialize)]

@@ -43,7 +43,7 @@ pub fn any_design() -> impl Strategy<Value = Design> {
 }
 
 /// Generates a change of one setting or claim to a non-default value.
-pub fn any_change() -> impl Strategy<Value = Change> {
+fn any_change() -> impl Strategy<Value = Change> {
     let settings: Vec<_> = SettingId::all().collect();
     let some_fields = subsequence(Binds::FIELDS.to_vec(), 1..Binds::FIELDS.len());
     (select(settings), any::<Index>(), some_fields).prop_map(|(setting, index, fields)| {

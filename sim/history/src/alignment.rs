@@ -127,13 +127,13 @@ impl Alignment {
     }
 
     /// The number of requests that may or may not have been carried out.
-    pub fn uncertain_count(&self) -> usize {
+    pub(crate) fn uncertain_count(&self) -> usize {
         let standings = self.standings.iter().map(|(_, standing)| standing);
         standings.filter(|one| matches!(one, Standing::Reworded | Standing::Failed(_))).count()
     }
 
     /// The requests of the fault-free run that succeeded with another response in the other.
-    pub fn reworded(&self) -> impl Iterator<Item = usize> {
+    pub(crate) fn reworded(&self) -> impl Iterator<Item = usize> {
         let reworded = self.standings.iter().filter(|(_, one)| *one == Standing::Reworded);
         reworded.map(|(call, _)| *call)
     }

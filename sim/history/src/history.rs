@@ -257,7 +257,7 @@ impl History {
 
     /// Whether the clients change something only by their requests to servers, so that a reference can repeat a
     /// part of their work.
-    pub fn has_only_requests(&self) -> bool {
+    pub(crate) fn has_only_requests(&self) -> bool {
         let is_own_write = |write: &OutsideWrite| write.sending.kind == Some(HostKind::Client);
         !self.requests.is_empty() && !self.writes.iter().any(is_own_write)
     }

@@ -149,7 +149,7 @@ impl Operation {
     }
 
     /// Whether it is a write that HTTP defines as idempotent.
-    pub fn has_idempotent_method(&self) -> bool {
+    pub(crate) fn has_idempotent_method(&self) -> bool {
         matches!(request_line(&self.sent), Some(("PUT" | "DELETE", _)))
     }
 

@@ -173,8 +173,7 @@ impl<'a> Record<'a> {
     }
 
     /// Returns the event name or message, as logged.
-    #[doc(hidden)]
-    pub fn logged_name(&self) -> Option<&'a str> {
+    pub(crate) fn logged_name(&self) -> Option<&'a str> {
         self.name
     }
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 /// The id of the rule that a stdio server writes only MCP messages to standard output.
-pub const PROTOCOL_OUTPUT: &str = "protocol-output";
+pub(crate) const PROTOCOL_OUTPUT: &str = "protocol-output";
 
 pub(super) const MESSAGE_BYTES_MAX: usize = 16 << 20;
 

@@ -13,7 +13,6 @@ use crate::input;
 use crate::lifecycle::{Lifecycle, OnTimeout};
 use crate::session::{Connector, Handshake, LocalFuture, RequestError, STATELESS_VERSION, Session};
 use message::METHOD_NOT_FOUND;
-pub use message::PROTOCOL_OUTPUT;
 
 /// After its first progress notification, a request may last this many timeouts.
 const PROGRESS_TIMEOUTS_MAX: u32 = 10;

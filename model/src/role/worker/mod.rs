@@ -79,7 +79,7 @@ impl Worker {
     }
 
     /// Removes the attempt limit.
-    pub fn never_give_up(&mut self) {
+    pub(crate) fn never_give_up(&mut self) {
         self.attempts_max = None;
     }
 

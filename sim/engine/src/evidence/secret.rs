@@ -178,7 +178,7 @@ impl Secrets {
     }
 
     /// Masks the keys, strings and numbers of a JSON value.
-    pub fn mask_json(&self, value: &Value) -> Value {
+    pub(crate) fn mask_json(&self, value: &Value) -> Value {
         match value {
             Value::String(text) => self.mask(text).into(),
             Value::Number(number) => match self.mask(&number.to_string()) {

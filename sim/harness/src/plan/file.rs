@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::{PlanError, atomic};
 
 /// The size limit of a saved plan: 4 MiB. A typical plan takes 3 KiB.
-pub const PLAN_BYTES_MAX: usize = 4 << 20;
+pub(crate) const PLAN_BYTES_MAX: usize = 4 << 20;
 
 pub(super) fn check_size(bytes: usize) -> io::Result<()> {
     if bytes <= PLAN_BYTES_MAX {

@@ -32,7 +32,6 @@ pub use crate::wire::role_of;
 pub use class::{Class, NOTHING};
 pub use data::as_data;
 pub use expected::Expected;
-pub use file::PLAN_BYTES_MAX;
 pub use misfit::Misfit;
 pub(crate) use saved::FORMAT;
 pub use saved::SavedPlan;

@@ -346,7 +346,8 @@ mod tests {
 
     use super::*;
     use crate::fault::{PlannedFault, Trigger, words};
-    use crate::plan::{PLAN_BYTES_MAX, StartUps};
+    use crate::plan::StartUps;
+    use crate::plan::file::PLAN_BYTES_MAX;
     use crate::random::Seed;
 
     fn saved(name: &str, work: Value) -> SavedPlan {

@@ -18,7 +18,7 @@ use crate::run::{FailureSite, Finding};
 use crate::stand_in::DefaultRule;
 use crate::sweep::records::{FailureRecord, ReplayRecord};
 use crate::sweep::verdict::{INACTIVE, ONLY_FALLIBLE_CLIENTS};
-use crate::sweep::{ClassRecord, Example, Outcome, PlanStatus, Replayed, Results};
+use crate::sweep::{PlanStatus, Replayed, Results};
 
 /// The result of one check.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -86,23 +86,7 @@ impl Case {
     }
 }
 
-/// The cases of a sweep: its saved plans, rules and situations. `examples` pairs each reported
-/// failure with its saved plan.
-pub fn of_sweep(
-    outcome: &Outcome,
-    replayed: &[Replayed],
-    examples: &[(Example, PathBuf)],
-) -> Vec<Case> {
-    let class = |(example, file): &(Example, PathBuf)| {
-        ClassRecord::new(&outcome.sweep, example, file, true, false)
-    };
-    let mut results =
-        Results { classes: examples.iter().map(class).collect(), ..Results::of(outcome) };
-    results.add_corpus(replayed);
-    of_results(&results)
-}
-
-/// Like [`of_sweep`], for results that may come from other machines.
+/// The cases of a sweep: its saved plans, rules and situations.
 #[doc(hidden)]
 pub fn of_results(results: &Results) -> Vec<Case> {
     let name = &results.definition.system;
@@ -366,7 +350,7 @@ mod tests {
         let closed =
             || Rule::new("closed", "The shop closes.", ()).at_end(|()| Err("it is open".into()));
         let outcome = shop.rule(closed).sweep().runs(5).run();
-        let cases = case::of_sweep(&outcome, &[], &[]);
+        let cases = case::of_results(&Results::of(&outcome));
         let closed = cases.iter().find(|case| case.name == "closed").unwrap();
         assert_eq!((&*closed.group, closed.came.as_str()), ("shop.rules", "failed"));
         assert!(cases.iter().any(|case| case.name == "panic" && case.came == Came::Passed));

@@ -317,11 +317,6 @@ fn plan_by_relevance(
     indented(&text)
 }
 
-/// Reports a nondeterministic run and its likely causes.
-pub fn diverges(divergence: &Divergence) -> String {
-    divergence_report(&divergence.to_string(), divergence.clues(), Interface::Rust)
-}
-
 pub(super) fn divergence_of(system: &AnySystem, divergence: &Divergence) -> String {
     let advice = crate::sweep::divergence::advice(system).map(|advice| format!(". {advice}"));
     let advice = advice.unwrap_or_default();

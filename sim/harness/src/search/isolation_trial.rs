@@ -20,13 +20,19 @@ use crate::world::{HOST_SUCCEEDS, World, machine};
 /// The rules that a host breaks if it cannot run in a process of its own.
 const REFUSALS: [&str; 3] = ["all-is-simulated", "host-starts", HOST_SUCCEEDS];
 
-/// Whether the runs so far show state in statics. Without `holdover-unchanged`, runs also differ by the real clock.
-pub(crate) fn shows_statics(have_runs_differed: bool) -> bool {
-    machine::is_interposed() && (have_runs_differed || machine::orphan_waker().is_some())
+/// Chooses the system's isolated hosts, if that is still open and the runs so far show state in statics.
+pub(crate) fn choose_after_signs(
+    system: &AnySystem,
+    have_runs_differed: bool,
+    hang_after: Duration,
+) {
+    // Without `holdover-unchanged`, runs also differ by the real clock.
+    if machine::is_interposed() && (have_runs_differed || machine::orphan_waker().is_some()) {
+        system.choose_isolation(|| isolable(system, hang_after));
+    }
 }
 
-/// Finds the hosts that can be isolated.
-pub(crate) fn choose(system: &AnySystem, hang_after: Duration) -> Isolation {
+fn isolable(system: &AnySystem, hang_after: Duration) -> Isolation {
     let plan = quiet(system.simplest());
     let mut hosts = system.rehearse(&plan).map_or_default(|world| world.isolable_hosts());
     let system = system.uncached().without_comparisons().looking_ahead(LookAhead::Never);

@@ -98,15 +98,9 @@ impl Survey {
         check_destinations(&observed)?;
         let state =
             if hung.is_none() { repeats.surviving_state(&cached, hang_after) } else { None };
-        let shows_statics = isolation_trial::shows_statics(state.is_some());
-        let choose = || {
-            if shows_statics {
-                isolation_trial::choose(system, hang_after)
-            } else {
-                Isolation::None
-            }
-        };
-        if *system.choose_isolation(choose) != isolation {
+        isolation_trial::choose_after_signs(system, state.is_some(), hang_after);
+        // A later replay must not change the hosts under this sweep.
+        if *system.choose_isolation(|| Isolation::None) != isolation {
             return Self::of(system, hang_after, None);
         }
         let censuses = || drawn.iter().map(|(_, census)| census);

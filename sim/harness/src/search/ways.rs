@@ -90,7 +90,7 @@ impl Ways {
     }
 
     /// The faults for a data packet that is about to be sent.
-    pub fn about_a_packet(&self, (from, to): (&str, &str), opens: bool) -> Vec<Fault> {
+    pub(crate) fn about_a_packet(&self, (from, to): (&str, &str), opens: bool) -> Vec<Fault> {
         let Self { boot_us, short_us, middle_us, long_us } = *self;
         let (f, t) = (|| from.to_owned(), || to.to_owned());
         let first = if opens {

@@ -209,10 +209,8 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
     let Examiner { system, hang_after, .. } = *examiner;
     let isolation = system.isolation().clone();
     let shown = replay_as_hosted(examiner, saved.clone());
-    if isolation_trial::shows_statics(shown.as_ref().is_ok_and(|shown| shown.divergence.is_some()))
-    {
-        system.choose_isolation(|| isolation_trial::choose(system, hang_after));
-    }
+    let has_diverged = shown.as_ref().is_ok_and(|shown| shown.divergence.is_some());
+    isolation_trial::choose_after_signs(system, has_diverged, hang_after);
     if *system.isolation() == isolation { shown } else { replay_as_hosted(examiner, saved) }
 }
 

@@ -17,5 +17,5 @@ pub use expiry::ExpiredLock;
 pub use flow::{Rhythm, Step, steps};
 pub use handling::{AFTER_RESPONSE_NS, Handling};
 pub use job::Job;
-pub use redelivery::redelivery_behind;
+pub(crate) use redelivery::redelivery_behind;
 pub(crate) use trail::Trail;

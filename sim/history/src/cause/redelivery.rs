@@ -17,7 +17,7 @@ use crate::webhook::event::event_id;
 const HOPS_MAX: usize = 4;
 
 /// The second delivery of a request, if it and the first have each caused one of these operations.
-pub fn redelivery_behind<'a>(run: &'a History, writes: &[usize]) -> Option<&'a Operation> {
+pub(crate) fn redelivery_behind<'a>(run: &'a History, writes: &[usize]) -> Option<&'a Operation> {
     let steps = run.steps();
     let requests: BTreeSet<_> =
         writes.iter().flat_map(|write| requests_behind(&steps, *write)).collect();

@@ -237,7 +237,7 @@ impl Reference {
     /// # Errors
     ///
     /// Fails with the difference.
-    pub fn compare_between(
+    pub(crate) fn compare_between(
         &self,
         without: &Self,
         output: &str,

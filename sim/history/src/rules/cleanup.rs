@@ -106,7 +106,7 @@ pub fn after(run: &History, call: usize) -> Option<Cleanup> {
 }
 
 /// The first of the `DELETE` requests with which a run's clients end, unless it removes rows.
-pub fn last_deletions(run: &History) -> Option<Cleanup> {
+pub(crate) fn last_deletions(run: &History) -> Option<Cleanup> {
     let requests: Vec<_> = own_requests(run).collect();
     let is_deletion = |call: &Operation| matches!(request_line(&call.sent), Some(("DELETE", _)));
     let (first, _) =
@@ -115,7 +115,11 @@ pub fn last_deletions(run: &History) -> Option<Cleanup> {
 }
 
 /// The clean-up that may hide a write which the run has made more often than `most`, or less often than `least`.
-pub fn hiding(run: &History, [least, most]: [&History; 2], baseline: &Baseline) -> Option<Cleanup> {
+pub(crate) fn hiding(
+    run: &History,
+    [least, most]: [&History; 2],
+    baseline: &Baseline,
+) -> Option<Cleanup> {
     let kinds = &baseline.write_kinds;
     let mut suspects = kinds.last_of_each(most.row_writes.iter());
     suspects.retain(|write| {

@@ -83,7 +83,7 @@ fn original_of(history: &History, copy: &Operation) -> Option<usize> {
 
 /// A proxy's copy of a write.
 #[derive(Clone, Copy, Debug)]
-pub struct ProxyCopy {
+pub(crate) struct ProxyCopy {
     /// Its index among the operations.
     call: usize,
     /// The index of the request that it repeats, if that was found.
@@ -95,7 +95,7 @@ pub struct ProxyCopy {
 }
 
 /// The proxies' copies that are requests of their own.
-pub fn second_requests(history: &History) -> Vec<ProxyCopy> {
+pub(crate) fn second_requests(history: &History) -> Vec<ProxyCopy> {
     let mut copies = of_proxies(history);
     copies.retain(|copy| !counts_with(history, &history.operations[copy.call], copy.original));
     copies
@@ -128,7 +128,7 @@ pub(crate) fn of_proxies(history: &History) -> Vec<ProxyCopy> {
 }
 
 /// Whether the servers of two runs have carried out as many of the clients' requests at each site.
-pub fn have_same_requests(run: &History, reference: &History) -> bool {
+pub(crate) fn have_same_requests(run: &History, reference: &History) -> bool {
     let counts = |history: &History| {
         let mut counts = BTreeMap::<_, usize>::new();
         for request in

@@ -131,7 +131,7 @@ pub fn applies(baseline: &Baseline, is_checked: impl Fn(&str) -> bool) -> bool {
 }
 
 /// Whether a proxy has sent a second request in the name of a client. No reference has that.
-pub fn has_second_request(history: &History) -> bool {
+pub(crate) fn has_second_request(history: &History) -> bool {
     second_requests(history).iter().any(|second| second.is_of_client)
 }
 

@@ -97,7 +97,7 @@ pub fn missing<'a>(
 }
 
 /// All the writes of `reference` that a run lacks on the routes of its [`missing`] ones.
-pub fn all_missing<'a>(
+pub(crate) fn all_missing<'a>(
     history: &History,
     reference: &'a History,
     missing: &[&OutsideWrite],

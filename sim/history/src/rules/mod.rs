@@ -34,6 +34,6 @@ mod variants;
 mod violation;
 mod vocabulary;
 
-pub use variants::{repeated_by_request, undeclared_repeats};
+pub(crate) use variants::{repeated_by_request, undeclared_repeats};
 pub(crate) use violation::is_declared_effect;
 pub use violation::{Breach, Doubt, Violation};

@@ -37,7 +37,7 @@ pub fn applies(history: &History, baseline: &Baseline) -> bool {
 }
 
 /// Whether an operation or an object occurs twice. Otherwise there is nothing to compare.
-pub fn has_repetition(history: &History) -> bool {
+pub(crate) fn has_repetition(history: &History) -> bool {
     let routes = group(&history.writes, |write| write.route());
     let objects =
         group(history.writes.iter().filter_map(|one| one.write.object.as_ref()), |path| *path);

@@ -25,7 +25,7 @@ use crate::rows::{RowDifference, TableDifference};
 use crate::text::{Words, request_line, response_status, words_of};
 
 /// The indices of the writes to send again, in order. `whole` is a reference with the whole workload.
-pub fn failed_writes(run: &History, whole: &History, baseline: &Baseline) -> Vec<usize> {
+pub(crate) fn failed_writes(run: &History, whole: &History, baseline: &Baseline) -> Vec<usize> {
     let alignment = Alignment::of(run, whole, baseline);
     // A test may expect its request to be refused.
     let failed = alignment.failed().filter(|(usual, _)| whole.outcomes[*usual].is_confirmed);
@@ -44,7 +44,7 @@ pub fn failed_writes(run: &History, whole: &History, baseline: &Baseline) -> Vec
 }
 
 /// Whether any client has seen a write fail. This needs no reference.
-pub fn has_failed_write(run: &History) -> bool {
+pub(crate) fn has_failed_write(run: &History) -> bool {
     run.requests.iter().any(|request| !request.is_copy && !run.outcomes[request.call].is_confirmed)
 }
 
@@ -98,7 +98,7 @@ fn is_superseded(run: &History, index: usize) -> bool {
 }
 
 /// The indices of the clients' own attempts at the requests that were sent again.
-pub fn first_attempts(run: &History) -> Vec<usize> {
+pub(crate) fn first_attempts(run: &History) -> Vec<usize> {
     let own = run.requests.iter().filter(|request| !request.is_copy).map(|request| request.call);
     let failed = own.filter(|call| !run.outcomes[*call].is_confirmed);
     failed.filter(|call| latest(run, &[&run.operations[*call]]).is_some()).collect()
@@ -115,7 +115,7 @@ pub fn latest<'a>(run: &'a History, requests: &[&Operation]) -> Option<Vec<&'a O
 
 /// Whether a retry has failed without changing anything, so that the user may try yet again. A server may first have to
 /// replace a dead connection. Unless it `is_patient`, the user takes a conflict for final.
-pub fn is_worth_repeating(run: &History, retry: &Operation, is_patient: bool) -> bool {
+pub(crate) fn is_worth_repeating(run: &History, retry: &Operation, is_patient: bool) -> bool {
     let mut row_writes = run.row_writes.iter().map(|write| write.at_ns);
     let mut effects = effects(&run.writes).map(|effect| effect.at_ns);
     let is_own =
@@ -186,7 +186,7 @@ impl Answer {
 }
 
 /// Whether a run has the rows, the effects and the objects of a reference.
-pub fn ends_as(run: &History, reference: &History, baseline: &Baseline) -> bool {
+pub(crate) fn ends_as(run: &History, reference: &History, baseline: &Baseline) -> bool {
     has_same_effects(run, reference, baseline)
         && differing_tables(run, reference, baseline).is_empty()
 }
@@ -200,7 +200,7 @@ pub(crate) fn has_same_effects(run: &History, reference: &History, baseline: &Ba
 }
 
 /// The tables that differ in more than bookkeeping. Rows that were not read do not differ.
-pub fn differing_tables(
+pub(crate) fn differing_tables(
     run: &History,
     reference: &History,
     baseline: &Baseline,
@@ -210,7 +210,11 @@ pub fn differing_tables(
 
 /// Whether nothing of a request's work is done. `least` lacks the request, and `once` has it. Rows that an attempt has only
 /// added are no work, unless they are a finished part of it.
-pub fn has_done_nothing(run: &History, [least, once]: [&History; 2], baseline: &Baseline) -> bool {
+pub(crate) fn has_done_nothing(
+    run: &History,
+    [least, once]: [&History; 2],
+    baseline: &Baseline,
+) -> bool {
     let unfinished = differing_tables(run, once, baseline);
     let is_rest = |table: &TableDifference| {
         let is_unfinished = unfinished.iter().any(|other| other.id() == table.id());
@@ -224,7 +228,7 @@ pub fn has_done_nothing(run: &History, [least, once]: [&History; 2], baseline: &
 ///
 /// Reads are not sent again. One counts as showing a row if its response has a value that the row has from a client. A
 /// second copy of a finished row is no mere rest if it has an amount, is a parent, or its request `counts_once`.
-pub fn is_unseen_rest(
+pub(crate) fn is_unseen_rest(
     table: &TableDifference,
     run: &History,
     baseline: &Baseline,

@@ -99,7 +99,7 @@ pub fn stoppage(
 }
 
 /// The [`stoppage`] of the `missing` writes to stand-ins.
-pub fn stoppage_of_effects(
+pub(crate) fn stoppage_of_effects(
     history: &History,
     reference: &History,
     missing: &[&OutsideWrite],

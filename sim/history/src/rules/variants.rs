@@ -21,7 +21,7 @@ const REFERENCE_CHARS_MIN: usize = 3;
 
 /// The routes that have more effects than in any reference. `references` returns those that have the run's
 /// requests, and is called only if a route has two effects.
-pub fn repeated_by_request<'a, R: AsRef<History>>(
+pub(crate) fn repeated_by_request<'a, R: AsRef<History>>(
     history: &'a History,
     baseline: &Baseline,
     references: impl FnOnce(&dyn Fn(&History) -> bool) -> Vec<R>,
@@ -113,7 +113,10 @@ fn is_fallback(effect: &OutsideWrite, attempt: &OutsideWrite) -> bool {
 }
 
 /// The repetitions that only the guessed meaning of a route excuses.
-pub fn undeclared_repeats<'a>(history: &'a History, baseline: &Baseline) -> Vec<Violation<'a>> {
+pub(crate) fn undeclared_repeats<'a>(
+    history: &'a History,
+    baseline: &Baseline,
+) -> Vec<Violation<'a>> {
     let mut found = repetitions(&history.guessed, &baseline.guessed, !history.has_failed_client);
     for violation in &mut found {
         let repeated = &violation.pair[1];

@@ -25,7 +25,7 @@ impl History {
     }
 
     /// An event that the endpoint keeps refusing, although references handle it.
-    pub fn refused_event(&self, baseline: &Baseline) -> Option<&SentEvent> {
+    pub(crate) fn refused_event(&self, baseline: &Baseline) -> Option<&SentEvent> {
         self.unusual_event(baseline, |state| state == EventState::Refused)
     }
 

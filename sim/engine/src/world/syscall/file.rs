@@ -413,11 +413,6 @@ pub fn unmap(address: usize) -> Answer<()> {
     })
 }
 
-/// Like [`sync_mapped_range`], from this address to the end of the file.
-pub fn sync_mapped(address: usize, is_durable: bool) -> Answer<()> {
-    sync_mapped_range(address, usize::MAX, is_durable)
-}
-
 /// `msync`: writes back the mapping at this address. If `is_durable` is set, also syncs the pages
 /// that overlap the next `length` bytes.
 pub fn sync_mapped_range(address: usize, length: usize, is_durable: bool) -> Answer<()> {

@@ -17,7 +17,7 @@ use super::engine::Core;
 use crate::kernel::descriptor::FIRST;
 pub use descriptor::{close, counter, duplicate, is_nonblocking, read, set_nonblocking, write};
 pub(super) use poll::is_any_ready;
-pub use poll::{Control, Event, control_poll, events_of, has_events, poll_instance, take_events};
+pub use poll::{Control, Event, control_poll, events_of, poll_instance, take_events};
 pub use socket::{
     Address, Arrived, Ended, Family, Kind, Resolution, accept, bind, connect, disconnect,
     finish_connect, host_name, is_listening, kind, linger, listen, local_address, lookup, option,

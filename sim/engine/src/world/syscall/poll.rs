@@ -1,7 +1,5 @@
 //! Waiting for descriptors.
 
-use std::io;
-
 use libc::{EINVAL, ELOOP, EPERM};
 
 use super::{Answer, is_simulated, with_kernel};
@@ -129,12 +127,5 @@ pub(in crate::world) fn is_any_ready(
     wanted.iter().any(|(descriptor, wanted)| match descriptors.index(*descriptor) {
         Ok(index) => events_at(descriptors, sockets, index) & (wanted | events::ALWAYS) != 0,
         Err(_) => true, // The call will report the closed descriptor.
-    })
-}
-
-/// Whether an `epoll` instance may have events to report.
-pub fn has_events(poll: i32) -> Answer<bool> {
-    with_kernel(|core, host| -> io::Result<bool> {
-        Ok(core.hosts[host].descriptors.poll(poll)?.has_queued())
     })
 }

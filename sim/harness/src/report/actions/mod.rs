@@ -94,7 +94,7 @@ impl JobReport {
     }
 
     /// Whether any case has failed.
-    pub fn has_failure(&self) -> bool {
+    pub(crate) fn has_failure(&self) -> bool {
         !self.failures.is_empty()
     }
 

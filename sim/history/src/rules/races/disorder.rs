@@ -17,7 +17,7 @@ use crate::rules::violation::Doubt;
 
 impl RaceJudge<'_> {
     /// Compares a run with the `usual` order. `held_alone` gives the run of only the held contender.
-    pub fn disorder_violation(
+    pub(crate) fn disorder_violation(
         &self,
         disorder: Disorder,
         [run, usual]: [&History; 2],

@@ -67,7 +67,7 @@ pub struct RaceViolation {
 
 /// The parts of a race's runs that are compared.
 #[derive(Clone)]
-pub struct RaceJudge<'a> {
+pub(crate) struct RaceJudge<'a> {
     baseline: &'a Baseline,
     /// The bytes of each contender that is a request.
     requests: [Option<&'a Bytes>; 2],
@@ -107,7 +107,7 @@ impl Gap {
 
 impl<'a> RaceJudge<'a> {
     /// Compares what the workload's fault-free runs agree on.
-    pub fn new(
+    pub(crate) fn new(
         baseline: &'a Baseline,
         requests: [Option<&'a Bytes>; 2],
         span_ns: [u64; 2],
@@ -126,14 +126,14 @@ impl<'a> RaceJudge<'a> {
     }
 
     /// Leaves out what differs between two runs of one order at different times.
-    pub fn narrow(&mut self, runs: &[Arc<History>; 2]) {
+    pub(crate) fn narrow(&mut self, runs: &[Arc<History>; 2]) {
         self.layout.narrow(runs);
         self.varying_routes.extend(self.differing_routes(&runs[0], &runs[1]));
         self.omitted_fields.extend(objects::varying(runs.iter().map(Arc::as_ref)));
     }
 
     /// Leaves out a run's objects at the stand-ins that are not compared.
-    pub fn omit_objects(&mut self, run: &History, is_compared: impl Fn(&str) -> bool) {
+    pub(crate) fn omit_objects(&mut self, run: &History, is_compared: impl Fn(&str) -> bool) {
         for (name, objects) in fields(run) {
             if !is_compared(&objects[0].last_write().host) {
                 self.omitted_fields.insert(name);
@@ -142,24 +142,24 @@ impl<'a> RaceJudge<'a> {
     }
 
     /// The HTTP status of each contender that is a request, and was answered.
-    pub fn statuses(&self, run: &History) -> [Option<u16>; 2] {
+    pub(crate) fn statuses(&self, run: &History) -> [Option<u16>; 2] {
         self.replies(run).map(|reply| Some(reply?.status))
     }
 
     /// Whether each request was answered, and the rows were read.
-    pub fn is_complete(&self, run: &History) -> bool {
+    pub(crate) fn is_complete(&self, run: &History) -> bool {
         let mut statuses = self.statuses(run).into_iter().zip(self.requests);
         run.tables.is_some() && statuses.all(|(status, bytes)| status.is_some() == bytes.is_some())
     }
 
     /// Whether nothing tells a run from an order, so that the other one is not needed.
-    pub fn is_like(&self, run: &History, order: &History) -> bool {
+    pub(crate) fn is_like(&self, run: &History, order: &History) -> bool {
         let has_no_gap = |judge: &Self| judge.gap(run, order).is_some_and(|gap| gap.is_empty());
         has_no_gap(self) && has_no_gap(&self.of_logs()) && self.replies(run) == self.replies(order)
     }
 
     /// Compares a run with its two serial orders. `alone` gives the run of only the contender with an index.
-    pub fn violation(
+    pub(crate) fn violation(
         &self,
         run: &History,
         orders: [&History; 2],

@@ -105,13 +105,13 @@ fn suspects<'a>(run: &History, reference: &'a History, baseline: &'a Baseline) -
 }
 
 /// Whether the workload sends numbers that depend on its seed, and has columns that do.
-pub fn can_vary(baseline: &Baseline) -> bool {
+pub(crate) fn can_vary(baseline: &Baseline) -> bool {
     baseline.layout.compared.values().any(|table| table.varying_columns().next().is_some())
         && baseline.runs.first().is_some_and(|run| !drawn_numbers(run, baseline).is_empty())
 }
 
 /// Whether [`doubled`] could find anything. This needs neither the run's rows nor its own seed.
-pub fn may_be_doubled(run: &History, baseline: &Baseline) -> bool {
+pub(crate) fn may_be_doubled(run: &History, baseline: &Baseline) -> bool {
     baseline.runs.first().is_some_and(|usual| !suspects(run, usual, baseline).is_empty())
 }
 

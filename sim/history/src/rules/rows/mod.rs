@@ -162,7 +162,7 @@ pub fn is_housekeeping(table: &Table, baseline: &Baseline) -> bool {
 }
 
 /// The writes of the first fault-free run that may change a compared table.
-pub fn compared_writes(baseline: &Baseline) -> impl Iterator<Item = &RowWrite> {
+pub(crate) fn compared_writes(baseline: &Baseline) -> impl Iterator<Item = &RowWrite> {
     let writes = baseline.runs.iter().take(1).flat_map(|run| &run.row_writes);
     writes.filter(|write| {
         let own = || tables(baseline).filter(|(table, _)| table.role == write.store);
@@ -180,7 +180,7 @@ pub fn has_records(baseline: &Baseline) -> bool {
 }
 
 /// Whether the task that makes an effect in a reference also writes a table.
-pub fn is_written_with(
+pub(crate) fn is_written_with(
     effect: &OutsideWrite,
     table: &TableDifference,
     reference: &History,
@@ -194,7 +194,7 @@ pub fn is_written_with(
 }
 
 /// The compared tables in which two runs differ. `None` unless the rows of both were read.
-pub fn differing_tables(
+pub(crate) fn differing_tables(
     run: &History,
     reference: &History,
     baseline: &Baseline,
@@ -209,12 +209,12 @@ pub fn left_out(table: &Table, baseline: &Baseline) -> BTreeSet<String> {
 }
 
 /// Whether a run has written to a table from some time on.
-pub fn is_written_since(table: &TableDifference, run: &History, since_ns: u64) -> bool {
+pub(crate) fn is_written_since(table: &TableDifference, run: &History, since_ns: u64) -> bool {
     crate::rows::kinds::writes_to(run, table).any(|write| write.at_ns >= since_ns)
 }
 
 /// Whether a run has made a write after some time that fault-free runs make a fixed number of times, and at least once.
-pub fn has_late_repetition(run: &History, since_ns: u64, baseline: &Baseline) -> bool {
+pub(crate) fn has_late_repetition(run: &History, since_ns: u64, baseline: &Baseline) -> bool {
     let kinds = &baseline.write_kinds;
     let mut late = run.row_writes.iter().filter(|write| write.at_ns >= since_ns);
     late.any(|write| {

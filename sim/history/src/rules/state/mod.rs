@@ -16,7 +16,8 @@ use self::amounts::SteadyWrites;
 use self::weight::Scale;
 pub use self::weight::Weight;
 pub(crate) use self::weight::is_bookkeeping;
-pub use self::witness::{may_show_work, witnesses};
+pub(crate) use self::witness::may_show_work;
+pub use self::witness::witnesses;
 use super::inputs::ChangedInputs;
 use super::missing::{Experiment, Notice};
 use super::numbers::are_equal;
@@ -173,7 +174,7 @@ pub(crate) fn failures(run: &History, reference: &History, baseline: &Baseline) 
 }
 
 /// Keeps what a request with an unknown outcome does not explain. It may stay half done, but nothing may exceed the whole.
-pub fn beyond_uncertain(
+pub(crate) fn beyond_uncertain(
     differences: &mut Vec<Difference>,
     [least, most]: [&History; 2],
     baseline: &Baseline,

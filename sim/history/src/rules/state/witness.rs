@@ -15,7 +15,7 @@ use crate::state::{CollectionId, PRESENCE, SIZE, Source, Value, is_embedded};
 use crate::text::{Words, has_digit, words_of};
 
 /// Whether any collection may have to do with the work. It decides whether a retry is sent, and so enters digests.
-pub fn may_show_work(baseline: &Baseline) -> bool {
+pub(crate) fn may_show_work(baseline: &Baseline) -> bool {
     !select(baseline, |_, _, _| true).is_empty()
 }
 
