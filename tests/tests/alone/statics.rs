@@ -1,4 +1,4 @@
-//! Hosts whose statics change their runs get processes of their own, unless they share memory with the test.
+//! Hosts whose statics change their runs also run in processes of their own, unless they share memory with the test.
 //!
 //! A separate binary, because libc interposition affects the whole process.
 
@@ -189,13 +189,31 @@ fn a_host_that_cannot_be_isolated_gets_no_false_alarm() {
 }
 
 #[test]
-fn initialization_runs_once_in_each_process() {
-    static SETTINGS: OnceLock<()> = OnceLock::new();
-    let service = system("service", |world| {
-        world.host("server", || async { SETTINGS.set(()).unwrap() });
-        world.client("user", || sleep(SECOND));
+fn a_rule_over_a_shared_static_still_fails() {
+    static CHARGES: AtomicU64 = AtomicU64::new(0);
+    let shop = workers(unique_id, |world| {
+        CHARGES.store(0, SeqCst);
+        world.host("bank", || async { _ = CHARGES.fetch_add(1, SeqCst) });
+        world.client("auditor", || async {
+            sleep(5 * SECOND).await;
+            ensure!("charged-once", CHARGES.load(SeqCst) <= 1, "a restart has charged again");
+        });
     });
-    assert!(sweep(service).found_nothing());
+    let failure =
+        shop.sweep().runs(200).jobs(1).first_failure().expect("a fault restarts the bank");
+    assert_eq!((failure.finding.class(), failure.plan.isolated.len()), ("charged-once", 0));
+}
+
+#[test]
+fn a_host_that_reads_the_tests_settings_gets_no_false_alarm() {
+    static CURRENCY: OnceLock<String> = OnceLock::new();
+    let currency = CURRENCY.get_or_init(|| "eur".into());
+    let outcome = sweep(workers(unique_id, move |world| {
+        world.host("by-name", || async { assert!(CURRENCY.get().is_some()) });
+        world.host("by-reference", move || async move { assert_eq!(currency.len(), 3) });
+    }));
+    assert_eq!(failed_rule(&outcome), None);
+    assert_says(&outcome, "could not be isolated: by-name, by-reference.");
 }
 
 /// Waits on a thread that its first user starts, as the crate `futures-timer` does.
@@ -210,7 +228,7 @@ async fn wait_on_global_thread() {
     receiver.await.unwrap();
 }
 
-/// The abandoned thread would show statics to every other test, so this runs in a process of its own.
+/// The abandoned thread would add a note to every other report, so this runs in a process of its own.
 #[test]
 fn a_global_thread_works_after_a_restart() {
     const IS_CHILD: &str = "STATICS_IS_CHILD";
@@ -234,6 +252,8 @@ fn a_global_thread_works_after_a_restart() {
     let kill = || plan("\"kill worker, restart after 2s at 2s\"");
     let shown = replay(&service().into(), kill()).unwrap();
     assert_eq!((shown.found(), shown.run.faults_fired.len()), ("none", 1));
-    assert!(service().sweep().runs(20).run().holds());
+    // Only the first wake-up reaches the kernel. Later tests get no sign, but their reports name the thread.
+    let later = service().sweep().runs(1).run();
+    assert_says(&later, "tried to wake a thread of a host that had ended");
     assert_eq!(replay(&service().without_isolation().into(), kill()).unwrap().found(), "wakes");
 }

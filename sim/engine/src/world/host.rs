@@ -202,6 +202,7 @@ pub(super) struct Lifecycle {
     pub(super) is_program: bool,
     /// Whether an isolated host lacks something that the test's process has, if that is known.
     pub(super) needs_test_process: Option<bool>,
+    pub(super) has_woken_orphan: bool,
     /// The host runs only holdover's own code.
     pub(super) is_built_in: bool,
     /// The host is a client whose failure after a fault does not end the run.

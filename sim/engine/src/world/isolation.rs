@@ -23,18 +23,9 @@ pub type Main = Rc<dyn Fn()>;
 
 pub(super) type Isolator = Box<dyn Fn(&str, Main) -> Option<Box<dyn Guest>>>;
 
-/// The isolated hosts, by what they have turned out to need. A host that was not watched or never started is in neither.
-#[derive(Default, Debug)]
-pub struct Needs {
-    /// These have changed memory that they capture, or emitted an event that cannot leave their process.
-    pub test_process: BTreeSet<String>,
-    /// These run as well in a process of their own.
-    pub nothing: BTreeSet<String>,
-}
-
 impl World {
-    /// Keeps all Rust hosts in the test's process, even if their statics change its runs. A test needs this if it
-    /// reads a `static` that its hosts write.
+    /// Keeps the Rust hosts that are added from now on in the test's process, even if their statics change its runs. A
+    /// test may need this if it shares a `static` with its hosts.
     pub fn without_isolation(&mut self) {
         self.allows_isolation = false;
     }
@@ -49,18 +40,14 @@ impl World {
         }
     }
 
-    /// What the run so far has shown of its isolated hosts.
+    /// Whether a watched host has started, and has neither changed memory that it captures nor emitted an event that
+    /// cannot leave its process.
     #[doc(hidden)]
-    pub fn isolation_needs(&self) -> Needs {
-        let mut needs = Needs::default();
-        for host in &self.core.borrow().hosts {
-            match host.lifecycle.needs_test_process {
-                Some(true) => needs.test_process.insert(host.name.to_string()),
-                Some(false) => needs.nothing.insert(host.name.to_string()),
-                None => continue,
-            };
-        }
-        needs
+    pub fn is_self_contained(&self, name: &str) -> bool {
+        let hosts = &self.core.borrow().hosts;
+        hosts
+            .iter()
+            .any(|host| *host.name == *name && host.lifecycle.needs_test_process == Some(false))
     }
 
     /// Runs each host that is added from now on as the guest that `isolator` creates, if it creates one.
@@ -120,7 +107,9 @@ impl World {
     /// Moves the newest host into a process of its own, if the world is isolated.
     pub(super) fn apply_isolation(&mut self, name: &str) {
         let host = self.machines.len() - 1;
-        let Some(isolator) = &self.isolator else { return };
+        let Some(isolator) = self.isolator.as_ref().filter(|_| self.allows_isolation) else {
+            return;
+        };
         let boot = Rc::clone(&self.machines[host].boot);
         let guest = isolator(
             name,

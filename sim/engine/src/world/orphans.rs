@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::{OnceLock, PoisonError, RwLock};
 
+use super::World;
 use super::caller::caller;
-use super::context::natively;
+use super::context::{natively, try_with_current};
 use crate::kernel::threads::Name;
 
 /// The addresses on which abandoned threads were waiting. Their memory is never freed, so the
@@ -20,11 +21,18 @@ pub(super) fn abandon(sleepers: impl Iterator<Item = (Name, usize)>) {
 
 /// Notes a wake-up that reached no live thread.
 pub(super) fn missed_wake(address: usize) {
-    natively(|| {
-        if ADDRESSES.read().unwrap_or_else(PoisonError::into_inner).contains(&address) {
-            FIRST_WAKER.get_or_init(|| caller().unwrap_or_else(|| "host code".into()));
-        }
-    });
+    if natively(|| ADDRESSES.read().unwrap_or_else(PoisonError::into_inner).contains(&address)) {
+        natively(|| FIRST_WAKER.get_or_init(|| caller().unwrap_or_else(|| "host code".into())));
+        try_with_current(|core, host| core.hosts[host].lifecycle.has_woken_orphan = true);
+    }
+}
+
+impl World {
+    /// Whether a host of this world has tried to wake a thread of a host that had ended.
+    #[doc(hidden)]
+    pub fn has_woken_orphan(&self) -> bool {
+        self.core.borrow().hosts.iter().any(|host| host.lifecycle.has_woken_orphan)
+    }
 }
 
 /// The first function in this process that tried to wake a thread of a host that had ended.

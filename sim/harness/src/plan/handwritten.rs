@@ -1,5 +1,7 @@
 //! The format of plans that users write: no saved result, defaults, and faults in the words of reports.
 
+use std::collections::BTreeSet;
+
 use std::fmt;
 
 use serde::de::value::MapAccessDeserializer;
@@ -39,6 +41,8 @@ pub(super) struct Draft {
     start_ups: Option<StartUps>,
     quiet_us: Option<u64>,
     #[serde(default)]
+    isolated: BTreeSet<String>,
+    #[serde(default)]
     waits_for_jobs: bool,
     #[serde(default)]
     work: Value,
@@ -56,6 +60,7 @@ impl From<Draft> for Plan {
             link: draft.link.unwrap_or(QUIET_LINK),
             start_ups: draft.start_ups.unwrap_or(StartUps::shared(seed)),
             quiet_us: draft.quiet_us,
+            isolated: draft.isolated,
             waits_for_jobs: draft.waits_for_jobs,
             work: draft.work,
             faults: draft.faults.into_iter().map(|Entry(planned)| planned).collect(),

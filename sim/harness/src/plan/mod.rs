@@ -22,6 +22,7 @@ mod shape;
 mod start_ups;
 mod writer;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde::de::DeserializeOwned;
@@ -65,6 +66,9 @@ pub struct Plan<W = Value> {
     /// Whether faults continue after the clients have finished, even if the system declares no background jobs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_jobs: bool,
+    /// The Rust hosts that run in processes of their own, even if the system is not isolated.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub isolated: BTreeSet<String>,
     /// The workload.
     pub work: W,
     /// The faults to inject.
@@ -229,6 +233,7 @@ impl<W> Plan<W> {
             link: QUIET_LINK,
             start_ups: StartUps::default(),
             quiet_us: None,
+            isolated: BTreeSet::new(),
             waits_for_jobs: false,
             work,
             faults: Vec::new(),
@@ -239,7 +244,18 @@ impl<W> Plan<W> {
     pub fn with_work<V>(&self, work: V) -> Plan<V> {
         let Self { seed, heal_at_us, order, link, start_ups, quiet_us, waits_for_jobs, .. } = *self;
         let faults = self.faults.clone();
-        Plan { seed, heal_at_us, order, link, start_ups, quiet_us, waits_for_jobs, work, faults }
+        Plan {
+            seed,
+            heal_at_us,
+            order,
+            link,
+            start_ups,
+            quiet_us,
+            waits_for_jobs,
+            isolated: self.isolated.clone(),
+            work,
+            faults,
+        }
     }
 }
 

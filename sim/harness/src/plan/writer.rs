@@ -1,5 +1,6 @@
 //! The text of a plan file, in which a trigger, a fault or a program takes one line.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use holdover_events::text::{is_layout, printable_json};
@@ -31,6 +32,8 @@ struct Settings {
     quiet_us: Option<u64>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     waits_for_jobs: bool,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    isolated: BTreeSet<String>,
     work: Value,
 }
 
@@ -45,12 +48,31 @@ fn table(name: &str, data: Data<'_>) -> Option<String> {
 
 /// The table `plan`, and those within it.
 pub(super) fn plan(plan: &Plan) -> String {
-    let Plan { seed, heal_at_us, order, link, start_ups, quiet_us, waits_for_jobs, work, faults } =
-        plan.clone();
+    let Plan {
+        seed,
+        heal_at_us,
+        order,
+        link,
+        start_ups,
+        quiet_us,
+        waits_for_jobs,
+        isolated,
+        work,
+        faults,
+    } = plan.clone();
     let is_ambiguous = work.as_str().is_some_and(|work| work.starts_with(AS_JSON));
     let json = work.to_string();
-    let mut settings =
-        Settings { seed, heal_at_us, order, link, start_ups, quiet_us, waits_for_jobs, work };
+    let mut settings = Settings {
+        seed,
+        heal_at_us,
+        order,
+        link,
+        start_ups,
+        quiet_us,
+        waits_for_jobs,
+        isolated,
+        work,
+    };
     // The TOML writer leaves bidirectional controls raw.
     let as_toml =
         if is_ambiguous || json.contains(is_layout) { None } else { table("plan", &settings) };

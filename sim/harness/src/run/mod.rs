@@ -250,6 +250,7 @@ fn execute(
     purpose: Purpose<'_>,
     epilogue: impl FnOnce(&mut World, &Run),
 ) -> Result<(Run, Activity), PlanError> {
+    let system = &*system.isolated_as(plan);
     let mut trial = Trial::new(system, plan, prepare, horizon::lasting_history)?;
     let advice = ConnectionAdvice::new(&mut trial.execution.world, system);
     let relies_on_rules = trial.execution.world.ignores_client_results();
@@ -281,6 +282,7 @@ fn execute(
     // The rules have given their verdict, and must not stop the world again.
     runner.rules.take();
     epilogue(&mut world, &run);
+    system.note_orphans(&world);
     // Closing the hosts' descriptors runs the simulated kernel once more.
     let teardown = own_panic::catch(|| {
         drop(world);

@@ -237,7 +237,7 @@ impl BlindSpot {
                      `static` or in a captured value, such as a counter. All hosts share it and no crash resets \
                      it, so an id that repeats in production looks unique here, and replays differ. Add \
                      `.isolated()` to the system, which gives each host its own statics, and also seeds hash \
-                     order, clocks and `select!`. The manual's \"Isolated hosts\" says why holdover has not done so."
+                     order, clocks and `select!`."
                 )
             }
             Self::SeparateTests { count } => format!(

@@ -1,65 +1,87 @@
-//! Gives hosts processes of their own when their statics would decide the verdict.
+//! Repeats runs with hosts in processes of their own, when their statics could decide the verdict.
 //!
 //! Two replicas that number their operations with a `static` counter collide in production. In one process they share
-//! the counter, and never do. holdover sees that such state exists when two runs of a plan differ, or when a host wakes
-//! a thread that an earlier run has left behind.
+//! the counter, and never do. There are two signs of such state: two runs of a plan differ, or a host wakes an *orphan*,
+//! which is a thread that an ended host has left behind.
 //!
-//! Isolation also cuts the memory that a test shares on purpose, and a rule that reads it would then pass unchecked. A
-//! fault-free trial therefore shows which hosts need the test's process, and those stay in it. It cannot tell whether
-//! the test itself reads a static, so nothing is isolated without one of the two signs.
+//! Isolation also cuts the memory that a test shares on purpose, so neither kind of run is enough:
+//!
+//! | In the test's process | Isolated | The run that counts |
+//! | --- | --- | --- |
+//! | Any | Fails | The isolated one, which replays exactly |
+//! | Passes | Passes | The isolated one |
+//! | Fails | Passes | The first, since its rule may read shared memory |
+//! | Depends on an orphan | Any | The isolated one, since that thread would run in production |
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::quiet;
-use crate::run::{Finding, Run, watchdog};
+use crate::plan::Plan;
+use crate::run::{Run, watchdog};
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
-use crate::system::isolation::Isolation;
-use crate::world::{HOST_SUCCEEDS, World, machine};
+use crate::system::isolation::{Isolation, TrialResult};
+use crate::world::{World, machine};
 
-/// The rules that a host breaks if it cannot run in a process of its own.
-const REFUSALS: [&str; 3] = ["all-is-simulated", "host-starts", HOST_SUCCEEDS];
+/// Finds out which hosts can be isolated, unless that is known. Call this after a sign of statics.
+pub(crate) fn try_hosts(system: &AnySystem, hang_after: Duration) -> &TrialResult {
+    system.caches.isolation_trial.get_or_init(|| {
+        // Without `holdover-unchanged`, runs also differ by the real clock.
+        if !machine::is_interposed() {
+            return TrialResult::default();
+        }
+        let plan = quiet(system.simplest());
+        let hosts = system.rehearse(&plan).map_or_default(|world| world.isolable_hosts());
+        let (passed, refused) =
+            hosts.into_iter().partition(|host| passes_alone(system, host, hang_after));
+        TrialResult { passed, refused }
+    })
+}
 
-/// Chooses the system's isolated hosts, if that is still open and the runs so far show state in statics.
-pub(crate) fn choose_after_signs(
+/// A failure with one isolated host shows that it lacks something of the test's, such as a setting in a `static`. It
+/// cannot be a collision of counters, because those of the other hosts have advanced in earlier runs.
+fn passes_alone(system: &AnySystem, host: &str, hang_after: Duration) -> bool {
+    let mut trial = system.uncached().without_comparisons().looking_ahead(LookAhead::Never);
+    trial.isolation = Isolation::Watched(BTreeSet::from([host.to_owned()]));
+    let host = host.to_owned();
+    let watch =
+        move |_: &mut World| move |world: &mut World, _: &Run| world.is_self_contained(&host);
+    let result = watchdog::observe(&trial, &quiet(system.simplest()), hang_after, watch);
+    result.is_ok_and(|(run, is_self_contained)| {
+        run.finding.is_none() && is_self_contained == Some(true)
+    })
+}
+
+/// Calls `run` for a plan, for its isolated form or for both. Returns the plan that counts, with its result.
+pub(crate) fn run_both_ways<T>(
     system: &AnySystem,
-    have_runs_differed: bool,
+    plan: &Plan,
     hang_after: Duration,
-) {
-    // Without `holdover-unchanged`, runs also differ by the real clock.
-    if machine::is_interposed() && (have_runs_differed || machine::orphan_waker().is_some()) {
-        system.choose_isolation(|| isolable(system, hang_after));
-    }
-}
-
-fn isolable(system: &AnySystem, hang_after: Duration) -> Isolation {
-    let plan = quiet(system.simplest());
-    let mut hosts = system.rehearse(&plan).map_or_default(|world| world.isolable_hosts());
-    let system = system.uncached().without_comparisons().looking_ahead(LookAhead::Never);
-    while !hosts.is_empty() {
-        let trial = system.clone().with_isolation(Isolation::Watched(hosts.clone()));
-        let watch = |_: &mut World| |world: &mut World, _: &Run| world.isolation_needs();
-        let Ok((run, Some(needs))) = watchdog::observe(&trial, &plan, hang_after, watch) else {
-            break;
-        };
-        // A host that has lost its shared memory may have misled the others.
-        if hosts.extract_if(.., |host| needs.test_process.contains(host)).count() > 0 {
-            continue;
+    run: impl Fn(&Plan) -> T,
+    has_failed: impl Fn(&T) -> bool,
+) -> (Plan, T) {
+    let isolated_form = || {
+        if system.has_woken_orphan() {
+            try_hosts(system, hang_after);
         }
-        hosts.retain(|host| needs.nothing.contains(host));
-        if hosts.is_empty() || run.finding.as_ref().is_some_and(is_refusal) {
-            break;
+        let hosts = &system.caches.isolation_trial.get()?.passed;
+        if hosts.is_empty() || !plan.isolated.is_empty() {
+            return None;
         }
-        return Isolation::Chosen(hosts);
+        Some(Plan { isolated: hosts.clone(), ..plan.clone() })
+    };
+    if system.has_woken_orphan()
+        && let Some(isolated) = isolated_form()
+    {
+        let result = run(&isolated);
+        return (isolated, result);
     }
-    Isolation::None
-}
-
-/// Any other finding may be the bug that the shared statics have hidden.
-fn is_refusal(finding: &Finding) -> bool {
-    match finding {
-        Finding::Broken(broken) => REFUSALS.contains(&broken.rule.as_ref()),
-        Finding::Panic { .. } => false,
-        _ => true,
+    let first = run(plan);
+    let Some(isolated) = isolated_form() else { return (plan.clone(), first) };
+    let second = run(&isolated);
+    if has_failed(&first) && !has_failed(&second) && !system.has_woken_orphan() {
+        return (plan.clone(), first);
     }
+    (isolated, second)
 }

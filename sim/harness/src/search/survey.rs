@@ -22,13 +22,12 @@ use super::schedule::{PROGRAM_ROUND, Schedule};
 use super::suite::{Audience, Suite};
 use super::targets::{Observation, Observed, WAIT_US_MAX};
 use super::ways::Ways;
-use super::{isolation_trial, quiet, sites, upgrades};
+use super::{quiet, sites, upgrades};
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, Trigger};
 use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
 use crate::random::{between, choose};
 use crate::run::watchdog::HungPlan;
-use crate::system::isolation::Isolation;
 use crate::system::{AnySystem, Scope};
 use crate::wire::is_named;
 use crate::world::machine;
@@ -87,7 +86,7 @@ impl Survey {
         hang_after: Duration,
         first: Option<FirstRun>,
     ) -> Result<Self, PlanError> {
-        let (cached, isolation) = (system.cached(), system.isolation().clone());
+        let cached = system.cached();
         let suite = match &first {
             Some(first) => first.suite.clone(),
             None => Suite::survey(&cached, hang_after, &Audience::none())?.map(Arc::new),
@@ -97,12 +96,7 @@ impl Survey {
             Observed::within(&cached, hang_after, first, suite.as_deref())?;
         check_destinations(&observed)?;
         let state =
-            if hung.is_none() { repeats.surviving_state(&cached, hang_after) } else { None };
-        isolation_trial::choose_after_signs(system, state.is_some(), hang_after);
-        // A later replay must not change the hosts under this sweep.
-        if *system.choose_isolation(|| Isolation::None) != isolation {
-            return Self::of(system, hang_after, None);
-        }
+            if hung.is_none() { repeats.unchecked_state(&cached, hang_after) } else { None };
         let censuses = || drawn.iter().map(|(_, census)| census);
         let mut timeout_us = censuses().filter_map(longest_wait_us).max();
         // With programs, another workload that fails is reported from the first cells of the matrix.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::isolation_trial;
 use crate::plan::Plan;
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
@@ -40,8 +41,22 @@ impl Repeats {
         }
     }
 
+    /// The state that outlives a run, unless isolated runs will check it.
+    pub(super) fn unchecked_state(
+        self,
+        system: &AnySystem,
+        hang_after: Duration,
+    ) -> Option<SurvivingState> {
+        let state = self.surviving_state(system, hang_after)?;
+        if isolation_trial::try_hosts(system, hang_after).covers_all_hosts() {
+            None
+        } else {
+            Some(state)
+        }
+    }
+
     /// Compares the runs, after making a second if there is only one. A plan that fails is repeated for its report anyway.
-    pub(super) fn surviving_state(
+    fn surviving_state(
         mut self,
         system: &AnySystem,
         hang_after: Duration,

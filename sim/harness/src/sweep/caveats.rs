@@ -1,12 +1,13 @@
 //! Limits of the simulation that a verdict has to disclose.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Outcome;
 use crate::interface::Setting;
 use crate::search::quiet;
 use crate::system::AnySystem;
-use crate::system::isolation::Isolation;
+use crate::system::isolation::TrialResult;
 use crate::world::machine;
 
 impl Outcome {
@@ -54,14 +55,27 @@ fn has_in_process_hosts(system: &AnySystem) -> bool {
 
 /// The caveats that apply to every run of `system`.
 pub(crate) fn system_caveats(system: &AnySystem) -> Vec<String> {
-    let mut caveats = if has_in_process_hosts(system) { process_caveats() } else { Vec::new() };
-    if let Isolation::Chosen(hosts) = system.isolation() {
-        let hosts: Vec<_> = hosts.iter().map(String::as_str).collect();
-        caveats.push(format!(
-            "state in a `static` outlives a run, so these hosts were isolated: {}. If the test itself \
-             reads a `static` that they write, add `.without_isolation()` to the system.",
-            hosts.join(", ")
-        ));
+    let trial = system.caches.isolation_trial.get();
+    let is_shared =
+        has_in_process_hosts(system) && !trial.is_some_and(TrialResult::covers_all_hosts);
+    let mut caveats = if is_shared { process_caveats() } else { Vec::new() };
+    let listed =
+        |hosts: &BTreeSet<String>| Vec::from_iter(hosts.iter().map(String::as_str)).join(", ");
+    if let Some(TrialResult { passed, refused }) = trial {
+        if !passed.is_empty() {
+            caveats.push(format!(
+                "state in a `static` outlives a run, so these hosts were isolated: {}. If they share a `static` \
+                 with the test on purpose, add `.without_isolation()` to the system.",
+                listed(passed)
+            ));
+        }
+        if !refused.is_empty() {
+            caveats.push(format!(
+                "these hosts could not be isolated: {}. The usual cause is a captured `Arc`; see \"Automatic \
+                 isolation\" in the manual.",
+                listed(refused)
+            ));
+        }
     }
     caveats.extend(system.comparison_notes());
     caveats

@@ -122,7 +122,7 @@ impl Corpus {
     ) -> Result<Vec<Replayed>, PlanError> {
         let replay = |(file, saved): (PathBuf, SavedPlan)| {
             let shown = system(&saved).and_then(|system| {
-                replay_by(&Examiner { system: &system, hosts, hang_after, jobs }, saved)
+                replay_by(&Examiner { system: &system, hosts, hang_after, jobs }, &saved)
             });
             match shown {
                 Ok(shown) => Ok(Replayed { file, shown }),

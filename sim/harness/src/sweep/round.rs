@@ -16,6 +16,7 @@ use super::{Divergence, Sweep, divergence};
 use crate::plan::Plan;
 use crate::run::Finding;
 use crate::run::watchdog::{self, Busy, Watchdog};
+use crate::search::isolation_trial::run_both_ways;
 use crate::search::{Origin, Search, Survey};
 use crate::stand_in::open_question::OpenQuestion;
 use crate::system::AnySystem;
@@ -138,7 +139,7 @@ impl Shared {
             let (origin, plan) = self.search.plan(run);
             // The system's setup runs before its world has a pulse.
             busy.begin(run, Pulse::of_setup());
-            let Some(summary) = self.run(run, origin, plan, busy, done) else { return };
+            let Some(summary) = self.run(run, origin, &plan, busy, done) else { return };
             busy.end();
             if self.sweep.may_be_disturbed() {
                 return;
@@ -165,7 +166,7 @@ impl Shared {
         &self,
         number: u64,
         origin: Origin,
-        plan: Plan,
+        searched: &Plan,
         busy: &Busy<u64>,
         done: &mpsc::Sender<(u64, Summary)>,
     ) -> Option<Summary> {
@@ -187,9 +188,14 @@ impl Shared {
         let watched = |system: &AnySystem, plan: &Plan, capture: Option<&Capture>| {
             machine::on_its_own(|| run(system, plan, capture))
         };
-        let capture = sweep.has_programs().then(Capture::default);
-        let (run, reached, mut activity, recording) =
-            watched(&sweep.system, &plan, capture.as_ref());
+        let captured = |plan: &Plan| {
+            let capture = sweep.has_programs().then(Capture::default);
+            (watched(&sweep.system, plan, capture.as_ref()), capture)
+        };
+        let (plan, ((run, reached, mut activity, recording), capture)) =
+            run_both_ways(&sweep.system, searched, sweep.hang_after, captured, |((run, ..), _)| {
+                run.finding.is_some()
+            });
         let needs_confirmation = run.finding.is_some() && sweep.system.has_restored();
         if run.finding.as_ref().is_some_and(|finding| sweep.ends_at.is_at(finding)) {
             self.next.store(self.end, Ordering::Relaxed);
@@ -216,7 +222,7 @@ impl Shared {
             let _ = done.send((number, summary.unconfirmed()));
         }
         let examined = self.guarded(|| {
-            let feedback = self.search.feedback(number, (origin, &plan), &run, recording);
+            let feedback = self.search.feedback(number, (origin, searched), &run, recording);
             let site = activity.failure_site.as_ref();
             let is_new = |finding| !Confirmation::exists(&sweep.system, finding, site);
             let repeat = |plan: &Plan| watched(&sweep.system.uncached(), plan, None).0;

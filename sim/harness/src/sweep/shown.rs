@@ -42,7 +42,9 @@ impl Shown {
 
     /// Runs one seed of a sweep twice.
     pub fn of_seed(sweep: &Sweep, seed: Seed) -> Self {
-        Self::of_plan(sweep, &sweep.plan(seed))
+        let (plan, run) = (sweep.plan(seed), |plan: &Plan| Self::of_plan(sweep, plan));
+        let has_failed = |shown: &Self| shown.run.finding.is_some();
+        isolation_trial::run_both_ways(&sweep.system, &plan, sweep.hang_after, run, has_failed).1
     }
 
     /// Runs a plan twice, first without boot images, with the sweep's system and additional hosts. In the
@@ -195,26 +197,37 @@ pub fn replay(system: &AnySystem, saved: SavedPlan) -> Result<Shown, PlanError> 
 /// # Errors
 ///
 /// Fails if the plan is invalid for the system.
+#[expect(
+    clippy::needless_pass_by_value,
+    reason = "the result holds the plan, as that of `replay` does"
+)]
 pub fn replay_with(
     system: &AnySystem,
     saved: SavedPlan,
     hosts: Install,
     hang_after: Duration,
 ) -> Result<Shown, PlanError> {
-    replay_by(&Examiner { system, hosts, hang_after, jobs: None }, saved)
+    replay_by(&Examiner { system, hosts, hang_after, jobs: None }, &saved)
 }
 
-/// Starts again if the replay shows that hosts need processes of their own, as a sweep would have found.
-pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Shown, PlanError> {
+/// Also replays with isolated hosts if a run shows state in statics, as a sweep would.
+pub(super) fn replay_by(examiner: &Examiner<'_>, saved: &SavedPlan) -> Result<Shown, PlanError> {
     let Examiner { system, hang_after, .. } = *examiner;
-    let isolation = system.isolation().clone();
-    let shown = replay_as_hosted(examiner, saved.clone());
-    let has_diverged = shown.as_ref().is_ok_and(|shown| shown.divergence.is_some());
-    isolation_trial::choose_after_signs(system, has_diverged, hang_after);
-    if *system.isolation() == isolation { shown } else { replay_as_hosted(examiner, saved) }
+    let replay = |plan: &Plan| {
+        let is_saved = *plan == saved.plan;
+        let copy = if is_saved { saved.clone() } else { saved.clone().with_plan(plan.clone()) };
+        let shown = replay_as_planned(examiner, copy)?;
+        if shown.divergence.is_some() && plan.isolated.is_empty() {
+            isolation_trial::try_hosts(system, hang_after);
+        }
+        Ok(shown)
+    };
+    let has_failed =
+        |shown: &Result<Shown, _>| shown.as_ref().is_ok_and(|shown| shown.run.finding.is_some());
+    isolation_trial::run_both_ways(system, &saved.plan, hang_after, replay, has_failed).1
 }
 
-fn replay_as_hosted(examiner: &Examiner<'_>, mut saved: SavedPlan) -> Result<Shown, PlanError> {
+fn replay_as_planned(examiner: &Examiner<'_>, mut saved: SavedPlan) -> Result<Shown, PlanError> {
     let Examiner { system, hosts, hang_after, .. } = *examiner;
     let run_twice = |plan: &Plan, injections: Injections| {
         let watch = move |world: &mut World| injections.attach(world);

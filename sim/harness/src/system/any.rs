@@ -1,7 +1,7 @@
 //! Type-erased systems, so that search, shrinking and reports need no type parameter.
 
 use std::fmt;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -31,8 +31,7 @@ pub struct AnySystem {
     pub(super) erased: Arc<dyn Erased>,
     /// The values that hosts can take from the test's process. A system file adds its own.
     private_values: Secrets,
-    /// Clones share it, because a survey or a replay may choose it for them all.
-    pub(super) isolation: Arc<OnceLock<Isolation>>,
+    pub(crate) isolation: Isolation,
     /// Whether each run has the boot seed of its seed. A system file's plans name theirs instead.
     pub(super) shares_boots: bool,
     pub(crate) settings: RunSettings,
@@ -64,7 +63,7 @@ impl<S: System> From<S> for AnySystem {
         Self {
             erased: Arc::new(system),
             private_values,
-            isolation: Arc::default(),
+            isolation: Isolation::None,
             shares_boots: false,
             settings: RunSettings::default(),
             caches: Caches::default(),
@@ -214,8 +213,8 @@ impl AnySystem {
     pub fn safeguards(&self) -> Vec<Safeguard> {
         let mut safeguards = self.erased.safeguards();
         for safeguard in &mut safeguards {
-            if safeguard.system.isolation.get().is_none() {
-                safeguard.system.isolation = Arc::clone(&self.isolation);
+            if self.isolation == Isolation::All {
+                safeguard.system.isolation = Isolation::All;
             }
             safeguard.system.shares_boots |= self.shares_boots;
         }
@@ -259,7 +258,7 @@ impl AnySystem {
 
     /// Adds the hosts for a plan to `world` and returns the rules to check.
     pub(crate) fn build(&self, world: &mut World, plan: &Plan) -> Result<Rules, PlanError> {
-        self.isolation().apply(world);
+        self.isolated_as(plan).isolation.apply(world);
         let rules = self.erased.build(world, &plan.work);
         world.add_secrets(&self.private_values);
         self.applicable(rules)

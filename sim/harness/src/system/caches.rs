@@ -2,6 +2,7 @@
 
 use std::any::Any;
 use std::collections::BTreeSet;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use holdover_events::event::EventKind;
@@ -11,6 +12,7 @@ use super::AnySystem;
 use super::calibrations::{Calibration, Calibrations};
 use super::chores::Chores;
 use super::design_verdict::DesignVerdict;
+use super::isolation::TrialResult;
 use super::memo::Memo;
 use super::references::ReferenceCache;
 use super::roster::Roster;
@@ -33,6 +35,9 @@ pub(crate) struct Caches {
     /// What reports have learned by repeating runs. Its type belongs to a higher layer.
     analyses: Memo<Arc<dyn Any + Send + Sync>>,
     chores: Chores,
+    /// Set once a run has shown state in statics.
+    pub(crate) isolation_trial: Arc<OnceLock<TrialResult>>,
+    pub(super) has_woken_orphan: Arc<AtomicBool>,
 }
 
 impl Caches {
@@ -65,7 +70,7 @@ impl AnySystem {
         key: &str,
         make: impl FnOnce() -> T,
     ) -> Arc<T> {
-        let key = format!("{:?} {} {key}", self.isolation(), self.shares_boots);
+        let key = format!("{:?} {} {key}", self.isolation, self.shares_boots);
         let entry = self.caches.analyses.get(key, &Pulse::default(), |_| Arc::new(make()));
         Arc::clone(&*entry).downcast().expect("all analyses have one type")
     }
@@ -106,6 +111,6 @@ impl AnySystem {
 
     /// Identifies the fault-free runs of a workload.
     pub(crate) fn calibration_key(&self, work: &Value) -> String {
-        format!("{:?} {} {work}", self.isolation(), self.shares_boots)
+        format!("{:?} {} {work}", self.isolation, self.shares_boots)
     }
 }

@@ -33,6 +33,11 @@ impl AnySystem {
         if let Some(test) = work[TEST].as_str().filter(|_| self.interface().is_file()) {
             let _ = writeln!(description, "test: {}", holdover_events::text::one_line(test));
         }
+        if !plan.isolated.is_empty() {
+            let hosts: Vec<_> = plan.isolated.iter().map(String::as_str).collect();
+            let hosts = holdover_events::text::one_line(&hosts.join(", "));
+            let _ = writeln!(description, "in processes of their own: {hosts}");
+        }
         let work = self.erased.tell(work).unwrap_or_else(|| by_fields(work, &self.fixed()));
         description.push_str(&work);
         if !work.is_empty() && !work.ends_with('\n') {

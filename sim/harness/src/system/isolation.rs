@@ -1,9 +1,12 @@
 //! The choice of the hosts that run in processes of their own.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::AnySystem;
+use crate::plan::Plan;
 use crate::world::World;
 
 /// The hosts that are isolated, apart from those that the system's own `build` isolates.
@@ -12,33 +15,52 @@ pub(crate) enum Isolation {
     None,
     /// The user has asked for it.
     All,
-    /// These hosts may share state in statics, and share no other memory.
-    Chosen(BTreeSet<String>),
-    /// A trial, in which each of these hosts finds out whether it needs the test's process.
+    /// Those of [`Plan::isolated`].
+    Planned(BTreeSet<String>),
+    /// A trial, in which these hosts find out whether they need the test's process.
     Watched(BTreeSet<String>),
+}
+
+/// The in-process hosts, by whether they can be isolated unasked. Both are empty if none may be.
+#[derive(Default)]
+pub(crate) struct TrialResult {
+    pub(crate) passed: BTreeSet<String>,
+    pub(crate) refused: BTreeSet<String>,
+}
+
+impl TrialResult {
+    pub(crate) fn covers_all_hosts(&self) -> bool {
+        !self.passed.is_empty() && self.refused.is_empty()
+    }
 }
 
 impl AnySystem {
     /// See [`System::isolated`](super::System::isolated).
     #[must_use]
-    pub fn isolated(self) -> Self {
-        self.with_isolation(Isolation::All)
-    }
-
-    /// A copy whose choice is its own.
-    pub(crate) fn with_isolation(mut self, isolation: Isolation) -> Self {
-        self.isolation = Arc::new(OnceLock::from(isolation));
+    pub fn isolated(mut self) -> Self {
+        self.isolation = Isolation::All;
         self.caches.design_verdict = Arc::default();
+        self.caches.isolation_trial = Arc::default();
         self
     }
 
-    /// Makes the choice for this system and all its clones, unless it has been made.
-    pub(crate) fn choose_isolation(&self, choose: impl FnOnce() -> Isolation) -> &Isolation {
-        self.isolation.get_or_init(choose)
+    /// This system with the hosts of a plan isolated, so that the run's references have them too.
+    pub(crate) fn isolated_as(&self, plan: &Plan) -> Cow<'_, Self> {
+        if plan.isolated.is_empty() || self.isolation != Isolation::None {
+            return Cow::Borrowed(self);
+        }
+        let mut system = self.clone();
+        system.isolation = Isolation::Planned(plan.isolated.clone());
+        Cow::Owned(system)
     }
 
-    pub(crate) fn isolation(&self) -> &Isolation {
-        self.isolation.get().unwrap_or(&Isolation::None)
+    /// Whether a host has, in any run so far, tried to wake a thread of a host that had ended.
+    pub(crate) fn has_woken_orphan(&self) -> bool {
+        self.caches.has_woken_orphan.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn note_orphans(&self, world: &World) {
+        self.caches.has_woken_orphan.fetch_or(world.has_woken_orphan(), Ordering::Relaxed);
     }
 }
 
@@ -48,7 +70,7 @@ impl Isolation {
         match self {
             Self::None => {}
             Self::All => isolate(world),
-            Self::Chosen(hosts) => platform::isolate_some(world, hosts.clone(), false),
+            Self::Planned(hosts) => platform::isolate_some(world, hosts.clone(), false),
             Self::Watched(hosts) => platform::isolate_some(world, hosts.clone(), true),
         }
     }
