@@ -238,22 +238,24 @@ fn a_global_thread_works_after_a_restart() {
         let output = child.output().unwrap();
         return assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
     }
-    // Only a restarted host depends on the thread, so fault-free runs do not differ.
+    // Only a restarted client depends on the thread, so fault-free runs do not differ.
     let service = || {
         system("workers", |world| {
-            world.host("worker", || async {
+            world.client("worker", || async {
                 let is_restarted = holdover::world::since_start() > Some(SECOND);
-                let has_woken = timeout(SECOND, wait_on_global_thread()).await.is_ok();
-                ensure!("wakes", has_woken || !is_restarted, "the timer never fired");
+                let patience = if is_restarted { 1000 * SECOND } else { SECOND };
+                _ = timeout(patience, wait_on_global_thread()).await;
+                sleep(10 * SECOND).await;
             });
-            world.client("user", || sleep(10 * SECOND));
+            world.restart_policy("worker", RestartPolicy::on_failure());
         })
     };
     let kill = || plan("\"kill worker, restart after 2s at 2s\"");
-    let shown = replay(&service().into(), kill()).unwrap();
-    assert_eq!((shown.found(), shown.run.faults_fired.len()), ("none", 1));
-    // Only the first wake-up reaches the kernel. Later tests get no sign, but their reports name the thread.
-    let later = service().sweep().runs(1).run();
-    assert_says(&later, "tried to wake a thread of a host that had ended");
-    assert_eq!(replay(&service().without_isolation().into(), kill()).unwrap().found(), "wakes");
+    // The second system wakes nothing, because the first has used up the wake-up.
+    for _ in 0..2 {
+        let shown = replay(&service().into(), kill()).unwrap();
+        assert_eq!((shown.found(), shown.run.faults_fired.len()), ("none", 1));
+    }
+    let shared = replay(&service().without_isolation().into(), kill()).unwrap();
+    assert_eq!(shared.found(), "everything-settles");
 }

@@ -18,7 +18,8 @@ use std::time::Duration;
 
 use super::quiet;
 use crate::plan::Plan;
-use crate::run::{Run, watchdog};
+use crate::run::{Finding, Run, watchdog};
+use crate::stand_in::rules::DefaultRule;
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
 use crate::system::isolation::{Isolation, TrialResult};
@@ -53,16 +54,27 @@ fn passes_alone(system: &AnySystem, host: &str, hang_after: Duration) -> bool {
     })
 }
 
+/// The system with isolated hosts, if an orphan has just made its runs in this process meaningless.
+pub(super) fn without_orphans(system: &AnySystem, hang_after: Duration) -> Option<AnySystem> {
+    if system.isolation != Isolation::None || !system.has_woken_orphan() {
+        return None;
+    }
+    let hosts = &try_hosts(system, hang_after).passed;
+    let mut isolated = system.clone();
+    isolated.isolation = Isolation::Planned(hosts.clone());
+    if hosts.is_empty() { None } else { Some(isolated) }
+}
+
 /// Calls `run` for a plan, for its isolated form or for both. Returns the plan that counts, with its result.
 pub(crate) fn run_both_ways<T>(
     system: &AnySystem,
     plan: &Plan,
     hang_after: Duration,
     run: impl Fn(&Plan) -> T,
-    has_failed: impl Fn(&T) -> bool,
+    finding_of: impl Fn(&T) -> Option<&Finding>,
 ) -> (Plan, T) {
-    let isolated_form = || {
-        if system.has_woken_orphan() {
+    let isolated_form = |suspects_orphan: bool| {
+        if suspects_orphan {
             try_hosts(system, hang_after);
         }
         let hosts = &system.caches.isolation_trial.get()?.passed;
@@ -72,16 +84,25 @@ pub(crate) fn run_both_ways<T>(
         Some(Plan { isolated: hosts.clone(), ..plan.clone() })
     };
     if system.has_woken_orphan()
-        && let Some(isolated) = isolated_form()
+        && let Some(isolated) = isolated_form(true)
     {
         let result = run(&isolated);
         return (isolated, result);
     }
     let first = run(plan);
-    let Some(isolated) = isolated_form() else { return (plan.clone(), first) };
+    let suspects_orphan = system.has_woken_orphan()
+        || finding_of(&first).is_some_and(|finding| may_await_orphan(plan, finding));
+    let Some(isolated) = isolated_form(suspects_orphan) else { return (plan.clone(), first) };
     let second = run(&isolated);
-    if has_failed(&first) && !has_failed(&second) && !system.has_woken_orphan() {
+    if finding_of(&first).is_some() && finding_of(&second).is_none() && !suspects_orphan {
         return (plan.clone(), first);
     }
     (isolated, second)
+}
+
+/// Often only the first wake-up of an orphan reaches the kernel, and that may have been in another test. Later ones
+/// show only as work that never ends. A failure without faults stands, because it has cut the survey short.
+fn may_await_orphan(plan: &Plan, finding: &Finding) -> bool {
+    let is_unfinished = finding.is_stuck() || finding.class() == DefaultRule::WorkFinishes.name();
+    is_unfinished && !plan.faults.is_empty() && machine::orphan_waker().is_some()
 }

@@ -22,7 +22,7 @@ use super::schedule::{PROGRAM_ROUND, Schedule};
 use super::suite::{Audience, Suite};
 use super::targets::{Observation, Observed, WAIT_US_MAX};
 use super::ways::Ways;
-use super::{quiet, sites, upgrades};
+use super::{isolation_trial, quiet, sites, upgrades};
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, Trigger};
 use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
@@ -94,6 +94,9 @@ impl Survey {
         let first = first.map(|FirstRun { plan, run, census, .. }| QuietRun { plan, run, census });
         let Observation { observed, censuses: mut drawn, hung, repeats } =
             Observed::within(&cached, hang_after, first, suite.as_deref())?;
+        if let Some(isolated) = isolation_trial::without_orphans(system, hang_after) {
+            return Self::of(&isolated, hang_after, None);
+        }
         check_destinations(&observed)?;
         let state =
             if hung.is_none() { repeats.unchecked_state(&cached, hang_after) } else { None };

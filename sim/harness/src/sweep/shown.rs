@@ -14,7 +14,7 @@ use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::rule::KnownFailure;
 use crate::run::{Activity, Finding, Run, watchdog};
-use crate::search::isolation_trial;
+use crate::search::isolation_trial::{run_both_ways, try_hosts};
 use crate::stand_in::open_question::OpenQuestion;
 use crate::system::AnySystem;
 use crate::wire::Capture;
@@ -43,8 +43,10 @@ impl Shown {
     /// Runs one seed of a sweep twice.
     pub fn of_seed(sweep: &Sweep, seed: Seed) -> Self {
         let (plan, run) = (sweep.plan(seed), |plan: &Plan| Self::of_plan(sweep, plan));
-        let has_failed = |shown: &Self| shown.run.finding.is_some();
-        isolation_trial::run_both_ways(&sweep.system, &plan, sweep.hang_after, run, has_failed).1
+        run_both_ways(&sweep.system, &plan, sweep.hang_after, run, |shown| {
+            shown.run.finding.as_ref()
+        })
+        .1
     }
 
     /// Runs a plan twice, first without boot images, with the sweep's system and additional hosts. In the
@@ -218,13 +220,14 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: &SavedPlan) -> Result<Sh
         let copy = if is_saved { saved.clone() } else { saved.clone().with_plan(plan.clone()) };
         let shown = replay_as_planned(examiner, copy)?;
         if shown.divergence.is_some() && plan.isolated.is_empty() {
-            isolation_trial::try_hosts(system, hang_after);
+            try_hosts(system, hang_after);
         }
         Ok(shown)
     };
-    let has_failed =
-        |shown: &Result<Shown, _>| shown.as_ref().is_ok_and(|shown| shown.run.finding.is_some());
-    isolation_trial::run_both_ways(system, &saved.plan, hang_after, replay, has_failed).1
+    run_both_ways(system, &saved.plan, hang_after, replay, |shown| {
+        shown.as_ref().ok()?.run.finding.as_ref()
+    })
+    .1
 }
 
 fn replay_as_planned(examiner: &Examiner<'_>, mut saved: SavedPlan) -> Result<Shown, PlanError> {
