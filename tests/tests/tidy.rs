@@ -128,7 +128,7 @@ const BANS: &[Ban] = &[
             ),
             ("sim/engine/src/world/orphans.rs", "reports threads that outlive a run"),
             ("sim/engine/src/evidence.rs", "a field that caches its own event's data"),
-            ("sim/harness/src/system/any.rs", "a field that a survey sets for its own system"),
+            ("sim/harness/src/system/any/caches.rs", "fields that a sweep sets for its own system"),
             ("sim/harness/src/system/boots.rs", "a field of a cache that no run reads"),
             ("sim/history/src/history.rs", "fields that cache what follows from their own history"),
             (

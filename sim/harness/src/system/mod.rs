@@ -33,21 +33,16 @@
 //! .assert_holds();
 //! ```
 
-mod admission;
 mod any;
 pub(crate) mod boots;
 mod builder;
-mod caches;
 pub(crate) mod calibrations;
 pub(crate) mod chores;
-mod description;
 pub(crate) mod design_verdict;
 #[doc(hidden)]
 pub mod env_file;
 mod environment;
-mod erased;
 pub(crate) mod horizon;
-pub(crate) mod isolation;
 mod memo;
 #[doc(hidden)]
 pub mod private_values;
@@ -57,7 +52,6 @@ mod read_back;
 pub(crate) mod references;
 mod repeated_requests;
 pub(crate) mod roster;
-mod run_settings;
 mod scope;
 mod stores;
 mod suite;
@@ -72,6 +66,7 @@ use rand_core::Rng as _;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+pub(crate) use any::isolation;
 pub use any::{AnySystem, Safeguard};
 #[doc(hidden)]
 pub use boots::Boots;

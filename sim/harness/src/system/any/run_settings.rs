@@ -3,35 +3,35 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Scope;
-use super::any::AnySystem;
-use super::boots::{self, Boots};
-use super::horizon::{Horizon, LookAhead};
+use super::AnySystem;
 use crate::interface::Setting;
 use crate::plan::{Plan, StartUps};
 use crate::random::Seed;
+use crate::system::Scope;
+use crate::system::boots::{self, Boots};
+use crate::system::horizon::{Horizon, LookAhead};
 use crate::world::World;
 
 /// The settings of a sweep that its runs and its search need.
 #[derive(Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
 pub(crate) struct RunSettings {
-    pub(super) boots: Option<Boots>,
-    pub(super) allows_images: bool,
-    pub(super) preparation_jobs: usize,
+    pub(in crate::system) boots: Option<Boots>,
+    pub(in crate::system) allows_images: bool,
+    pub(in crate::system) preparation_jobs: usize,
     /// Whether runs end without their final checks, because the caller needs no verdict.
-    pub(super) skips_verdict: bool,
+    pub(in crate::system) skips_verdict: bool,
     /// Whether runs omit the checks that always need a reference. Only that of ids could fail a fault-free run.
-    pub(super) skips_comparisons: bool,
+    pub(in crate::system) skips_comparisons: bool,
     /// Whether a changed payload under a used id gets only a note, although the system names a destination.
-    pub(super) allows_changed_payloads: bool,
-    pub(super) omits_conformance: bool,
-    pub(super) skips_probes: bool,
-    pub(super) records_calls: bool,
-    pub(super) first_plans: Arc<[Plan]>,
+    pub(in crate::system) allows_changed_payloads: bool,
+    pub(in crate::system) omits_conformance: bool,
+    pub(in crate::system) skips_probes: bool,
+    pub(in crate::system) records_calls: bool,
+    pub(in crate::system) first_plans: Arc<[Plan]>,
     /// A rule whose failures are reported after all others.
-    pub(super) last_rule: Option<&'static str>,
-    pub(super) horizon: Horizon,
+    pub(in crate::system) last_rule: Option<&'static str>,
+    pub(in crate::system) horizon: Horizon,
     pub(crate) scope: Scope,
     pub(crate) is_strict: bool,
 }
@@ -58,7 +58,7 @@ impl Default for RunSettings {
 }
 
 impl AnySystem {
-    /// See [`System::shared_boots`](super::System::shared_boots).
+    /// See [`System::shared_boots`](crate::system::System::shared_boots).
     #[must_use]
     pub fn shared_boots(mut self) -> Self {
         self.shares_boots = true;

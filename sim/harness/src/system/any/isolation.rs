@@ -35,7 +35,7 @@ impl TrialResult {
 }
 
 impl AnySystem {
-    /// See [`System::isolated`](super::System::isolated).
+    /// See [`System::isolated`](crate::system::System::isolated).
     #[must_use]
     pub fn isolated(mut self) -> Self {
         self.isolation = Isolation::All;
@@ -66,7 +66,7 @@ impl AnySystem {
 
 impl Isolation {
     /// Applies the choice to a world that has no hosts yet.
-    pub(super) fn apply(&self, world: &mut World) {
+    pub(in crate::system) fn apply(&self, world: &mut World) {
         match self {
             Self::None => {}
             Self::All => isolate(world),
@@ -76,7 +76,7 @@ impl Isolation {
     }
 }
 
-pub(super) use platform::isolate;
+pub(in crate::system) use platform::isolate;
 
 #[cfg(all(
     target_os = "linux",

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 
-use super::any::{AnySystem, TEST};
+use super::{AnySystem, TEST};
 use crate::fault::Microseconds;
 use crate::plan::Plan;
 use crate::wire::Labels;

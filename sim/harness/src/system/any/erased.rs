@@ -5,7 +5,6 @@ use std::time::Duration;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::{Environment, Safeguard, System, probe};
 use crate::database::Database;
 use crate::interface::Interface;
 use crate::plan::{Misfit, as_data, misfit};
@@ -15,6 +14,7 @@ use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
 use crate::stand_in::StandIn;
 use crate::stand_in::rules::{Declaration, of_stand_ins};
+use crate::system::{Environment, Safeguard, System, probe};
 use crate::world::World;
 
 /// The dyn-compatible form of [`System`].

@@ -9,14 +9,14 @@ use holdover_events::event::EventKind;
 use serde_json::Value;
 
 use super::AnySystem;
-use super::calibrations::{Calibration, Calibrations};
-use super::chores::Chores;
-use super::design_verdict::DesignVerdict;
 use super::isolation::TrialResult;
-use super::memo::Memo;
-use super::references::ReferenceCache;
-use super::roster::Roster;
 use crate::plan::Plan;
+use crate::system::calibrations::{Calibration, Calibrations};
+use crate::system::chores::Chores;
+use crate::system::design_verdict::DesignVerdict;
+use crate::system::memo::Memo;
+use crate::system::references::ReferenceCache;
+use crate::system::roster::Roster;
 use crate::world::{Pulse, machine};
 
 /// Clones share their entries.
@@ -29,7 +29,7 @@ pub(crate) struct Caches {
     /// The kinds of receipt that each workload logs without faults.
     pub(crate) logged_kinds: Memo<BTreeSet<EventKind>>,
     /// The independent workloads that a survey has accepted. The first takes the place of the simplest.
-    pub(super) accepted_tests: Arc<OnceLock<Vec<Value>>>,
+    pub(in crate::system) accepted_tests: Arc<OnceLock<Vec<Value>>>,
     /// Set by the first sweep of a system that has a design.
     pub(crate) design_verdict: Arc<OnceLock<DesignVerdict>>,
     /// What reports have learned by repeating runs. Its type belongs to a higher layer.
@@ -37,13 +37,13 @@ pub(crate) struct Caches {
     chores: Chores,
     /// Set once a run has shown state in statics.
     pub(crate) isolation_trial: Arc<OnceLock<TrialResult>>,
-    pub(super) has_woken_orphan: Arc<AtomicBool>,
+    pub(in crate::system) has_woken_orphan: Arc<AtomicBool>,
 }
 
 impl Caches {
     /// Those that still hold for the same hosts under other rules.
     #[cfg(feature = "model")]
-    pub(super) fn without_verdicts(&self) -> Self {
+    pub(in crate::system) fn without_verdicts(&self) -> Self {
         let (references, logged_kinds, design_verdict) = Default::default();
         Self { references, logged_kinds, design_verdict, ..self.clone() }
     }

@@ -1,15 +1,18 @@
 //! Type-erased systems, so that search, shrinking and reports need no type parameter.
 
+mod admission;
+mod caches;
+mod description;
+mod erased;
+pub(crate) mod isolation;
+mod run_settings;
+
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
 
-use super::caches::Caches;
-use super::erased::Erased;
-use super::isolation::Isolation;
-use super::run_settings::RunSettings;
 use super::{Environment, System, private_values};
 use crate::database::Database;
 use crate::evidence::Secrets;
@@ -21,6 +24,10 @@ use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
 use crate::stand_in::StandIn;
 use crate::world::{World, WorldConfig};
+use caches::Caches;
+use erased::Erased;
+use isolation::Isolation;
+use run_settings::RunSettings;
 
 /// The field of a system file's workload that names its test.
 pub(super) const TEST: &str = "test";
@@ -28,12 +35,12 @@ pub(super) const TEST: &str = "test";
 /// A type-erased [`System`] whose workload is a JSON value. Create one with `into()`.
 #[derive(Clone)]
 pub struct AnySystem {
-    pub(super) erased: Arc<dyn Erased>,
+    erased: Arc<dyn Erased>,
     /// The values that hosts can take from the test's process. A system file adds its own.
     private_values: Secrets,
     pub(crate) isolation: Isolation,
     /// Whether each run has the boot seed of its seed. A system file's plans name theirs instead.
-    pub(super) shares_boots: bool,
+    shares_boots: bool,
     pub(crate) settings: RunSettings,
     pub(crate) caches: Caches,
 }
@@ -284,7 +291,7 @@ impl AnySystem {
         Ok(())
     }
 
-    pub(super) fn not_its_work(&self, problem: Misfit) -> PlanError {
+    fn not_its_work(&self, problem: Misfit) -> PlanError {
         PlanError::Work { system: self.name(), problem }
     }
 
