@@ -83,6 +83,8 @@ pub struct Program {
     pub(crate) first_boot_observer: Option<Arc<dyn FirstBootObserver>>,
     pub(crate) interface: Interface,
     pub(crate) preset: Option<Preset>,
+    /// Those of `arguments` that the program does not get while it prepares data.
+    pub(crate) arguments_of_runs: Vec<OsString>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -172,12 +174,19 @@ impl Program {
             first_boot_observer: None,
             interface: Interface::Rust,
             preset: None,
+            arguments_of_runs: Vec::new(),
         }
     }
 
     /// Adds an argument.
     pub fn arg(self, argument: impl AsRef<OsStr>) -> Self {
         self.args([argument])
+    }
+
+    /// Adds an argument that a [`Preparation`](crate::Preparation) leaves out.
+    pub(crate) fn arg_of_runs(mut self, argument: &str) -> Self {
+        self.arguments_of_runs.push(argument.into());
+        self.arg(argument)
     }
 
     /// Adds arguments.

@@ -11,8 +11,8 @@ pub(crate) fn rename_hosts(planned: &mut PlannedFault, rename: &dyn Fn(&mut Stri
     fault.hosts_mut().into_iter().chain(trigger.hosts_mut()).for_each(rename);
 }
 
-/// Makes a freeze at an event stop an in-process host where it would stop a process. Saved plans and random seeds
-/// keep the freeze at the next `await`, so that their runs stay the same.
+/// Makes a freeze at an event stop an in-process host where it would stop a process. Random seeds keep the
+/// freeze at the next `await`.
 pub(crate) fn freeze_at_once(planned: &mut PlannedFault) {
     if machine::is_interposed() && matches!(planned.fault, Fault::Freeze { .. }) {
         planned.trigger = planned.trigger.clone().blocking();

@@ -77,7 +77,8 @@ impl Preparation {
     }
 
     /// Adds a server.
-    pub fn host(mut self, name: &str, program: Program) -> Self {
+    pub fn host(mut self, name: &str, mut program: Program) -> Self {
+        program.arguments.retain(|argument| !program.arguments_of_runs.contains(argument));
         self.members.push(Member { name: name.into(), program, is_client: false });
         self
     }

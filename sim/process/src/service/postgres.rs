@@ -148,9 +148,9 @@ impl Postgres {
         let program = recipe(Some(empty), initialize, scripts)
             .mount(DATA, self.0.server_shell(START))?
             .arg(server)
-            .args(settings())
             // The prepared rows have no times of commits, which tells them from a run's own.
-            .arg("-ctrack_commit_timestamp=on")
+            .arg_of_runs("-ctrack_commit_timestamp=on")
+            .args(settings())
             .env("PGDATA", DATA)
             // Fast shutdown, as in the official image. SIGTERM would wait for every client.
             .stop_signal(libc::SIGINT);
@@ -162,7 +162,7 @@ impl Postgres {
         })
     }
 
-    /// The log is preferred to a probe, because it costs nothing and saved plans depend on it.
+    /// The log is preferred to a probe, because it costs nothing.
     fn logs_readiness(&self) -> bool {
         let is_absent_or =
             |name, test: fn(&str) -> bool| self.0.setting(name).is_none_or(|value| test(&value));
