@@ -43,10 +43,12 @@ fn workers(
         world.client("user", || sleep(SECOND));
         more_hosts(world);
     });
-    workers.rule(|| {
-        Rule::new("own-id", "No two operations share an id.", BTreeSet::new())
-            .on(|seen, id: &String| holds(seen.insert(id.clone()), || format!("{id} twice")))
-    })
+    workers.rule(own_id)
+}
+
+fn own_id() -> Rule<BTreeSet<String>> {
+    Rule::new("own-id", "No two operations share an id.", BTreeSet::new())
+        .on(|seen, id: &String| holds(seen.insert(id.clone()), || format!("{id} twice")))
 }
 
 macro_rules! counter {
@@ -214,6 +216,48 @@ fn a_host_that_reads_the_tests_settings_gets_no_false_alarm() {
     }));
     assert_eq!(failed_rule(&outcome), None);
     assert_says(&outcome, "could not be isolated: by-name, by-reference.");
+}
+
+#[test]
+fn initialization_runs_once_in_each_process() {
+    static SETTINGS: OnceLock<()> = OnceLock::new();
+    let service = system("service", |world| {
+        world.host("server", || async { SETTINGS.set(()).unwrap() });
+        world.client("user", || sleep(SECOND));
+    });
+    assert_eq!(failed_rule(&sweep(service)), None);
+}
+
+/// Its workload is the number of workers, so the simplest never reaches the counter.
+struct Fleet;
+
+impl System for Fleet {
+    type Work = u8;
+
+    fn name(&self) -> String {
+        "fleet".into()
+    }
+
+    fn work(&self) -> impl Strategy<Value = u8> {
+        0..6_u8
+    }
+
+    fn build(&self, world: &mut World, workers: &u8) {
+        for number in 0..*workers {
+            world.host(&format!("worker-{number}"), || async { emit(counter!()()) });
+        }
+        world.client("user", || sleep(SECOND));
+    }
+
+    fn rules(&self, _: &u8) -> Rules {
+        own_id().into()
+    }
+}
+
+#[test]
+fn hosts_that_the_simplest_workload_lacks_are_isolated() {
+    let failure = Sweep::new(Fleet).runs(60).jobs(1).first_failure().expect("two ids collide");
+    assert_eq!(failure.finding.class(), "own-id");
 }
 
 /// Waits on a thread that its first user starts, as the crate `futures-timer` does.

@@ -282,7 +282,9 @@ fn execute(
     // The rules have given their verdict, and must not stop the world again.
     runner.rules.take();
     epilogue(&mut world, &run);
-    system.note_orphans(&world);
+    if world.has_woken_orphan() {
+        system.note_spoiled_process();
+    }
     // Closing the hosts' descriptors runs the simulated kernel once more.
     let teardown = own_panic::catch(|| {
         drop(world);

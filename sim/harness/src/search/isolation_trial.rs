@@ -11,13 +11,17 @@
 //! | Any | Fails | The isolated one, which replays exactly |
 //! | Passes | Passes | The isolated one |
 //! | Fails | Passes | The first, since its rule may read shared memory |
-//! | Depends on an orphan | Any | The isolated one, since that thread would run in production |
+//! | Is spoiled by earlier runs | Any | The isolated one |
+//!
+//! A process is *spoiled* if a host has woken an orphan, or if a fault-free plan that has passed fails when it is repeated.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::quiet;
+use super::targets::DRAWN;
 use crate::plan::Plan;
+use crate::random::Seed;
 use crate::run::{Finding, Run, watchdog};
 use crate::stand_in::rules::DefaultRule;
 use crate::system::AnySystem;
@@ -32,31 +36,51 @@ pub(crate) fn try_hosts(system: &AnySystem, hang_after: Duration) -> &TrialResul
         if !machine::is_interposed() {
             return TrialResult::default();
         }
-        let plan = quiet(system.simplest());
-        let hosts = system.rehearse(&plan).map_or_default(|world| world.isolable_hosts());
-        let (passed, refused) =
-            hosts.into_iter().partition(|host| passes_alone(system, host, hang_after));
-        TrialResult { passed, refused }
+        let mut works = vec![system.simplest()];
+        for work in (0..DRAWN).map(|seed| system.draw(Seed(seed))) {
+            if !works.contains(&work) {
+                works.push(work);
+            }
+        }
+        let mut result = TrialResult::default();
+        let mut rosters = BTreeSet::new();
+        for plan in works.into_iter().map(quiet) {
+            let hosts = system.rehearse(&plan).map_or_default(|world| world.isolable_hosts());
+            for host in &hosts {
+                if !result.refused.contains(host) && !passes_alone(system, &plan, host, hang_after)
+                {
+                    result.refused.insert(host.clone());
+                }
+            }
+            rosters.insert(hosts);
+        }
+        result.is_incomplete = rosters.len() > 1;
+        result.passed =
+            rosters.into_iter().flatten().filter(|host| !result.refused.contains(host)).collect();
+        result
     })
 }
 
 /// A failure with one isolated host shows that it lacks something of the test's, such as a setting in a `static`. It
 /// cannot be a collision of counters, because those of the other hosts have advanced in earlier runs.
-fn passes_alone(system: &AnySystem, host: &str, hang_after: Duration) -> bool {
+fn passes_alone(system: &AnySystem, plan: &Plan, host: &str, hang_after: Duration) -> bool {
     let mut trial = system.uncached().without_comparisons().looking_ahead(LookAhead::Never);
     trial.isolation = Isolation::Watched(BTreeSet::from([host.to_owned()]));
     let host = host.to_owned();
     let watch =
         move |_: &mut World| move |world: &mut World, _: &Run| world.is_self_contained(&host);
-    let result = watchdog::observe(&trial, &quiet(system.simplest()), hang_after, watch);
+    let result = watchdog::observe(&trial, plan, hang_after, watch);
     result.is_ok_and(|(run, is_self_contained)| {
         run.finding.is_none() && is_self_contained == Some(true)
     })
 }
 
-/// The system with isolated hosts, if an orphan has just made its runs in this process meaningless.
-pub(super) fn without_orphans(system: &AnySystem, hang_after: Duration) -> Option<AnySystem> {
-    if system.isolation != Isolation::None || !system.has_woken_orphan() {
+/// The system with isolated hosts, if its runs in this process have just turned out to be meaningless.
+pub(super) fn outside_spoiled_process(
+    system: &AnySystem,
+    hang_after: Duration,
+) -> Option<AnySystem> {
+    if system.isolation != Isolation::None || !system.is_process_spoiled() {
         return None;
     }
     let hosts = &try_hosts(system, hang_after).passed;
@@ -73,8 +97,8 @@ pub(crate) fn run_both_ways<T>(
     run: impl Fn(&Plan) -> T,
     finding_of: impl Fn(&T) -> Option<&Finding>,
 ) -> (Plan, T) {
-    let isolated_form = |suspects_orphan: bool| {
-        if suspects_orphan {
+    let isolated_form = |suspects_process: bool| {
+        if suspects_process {
             try_hosts(system, hang_after);
         }
         let hosts = &system.caches.isolation_trial.get()?.passed;
@@ -83,18 +107,18 @@ pub(crate) fn run_both_ways<T>(
         }
         Some(Plan { isolated: hosts.clone(), ..plan.clone() })
     };
-    if system.has_woken_orphan()
+    if system.is_process_spoiled()
         && let Some(isolated) = isolated_form(true)
     {
         let result = run(&isolated);
         return (isolated, result);
     }
     let first = run(plan);
-    let suspects_orphan = system.has_woken_orphan()
+    let suspects_process = system.is_process_spoiled()
         || finding_of(&first).is_some_and(|finding| may_await_orphan(plan, finding));
-    let Some(isolated) = isolated_form(suspects_orphan) else { return (plan.clone(), first) };
+    let Some(isolated) = isolated_form(suspects_process) else { return (plan.clone(), first) };
     let second = run(&isolated);
-    if finding_of(&first).is_some() && finding_of(&second).is_none() && !suspects_orphan {
+    if finding_of(&first).is_some() && finding_of(&second).is_none() && !suspects_process {
         return (plan.clone(), first);
     }
     (isolated, second)

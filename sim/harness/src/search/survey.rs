@@ -20,6 +20,7 @@ use super::profile::Profile;
 use super::quiet_run::{PROGRAM_WORKLOAD_US, QuietRun};
 use super::schedule::{PROGRAM_ROUND, Schedule};
 use super::suite::{Audience, Suite};
+use super::surviving_state::{Repeats, SurvivingState};
 use super::targets::{Observation, Observed, WAIT_US_MAX};
 use super::ways::Ways;
 use super::{isolation_trial, quiet, sites, upgrades};
@@ -94,12 +95,12 @@ impl Survey {
         let first = first.map(|FirstRun { plan, run, census, .. }| QuietRun { plan, run, census });
         let Observation { observed, censuses: mut drawn, hung, repeats } =
             Observed::within(&cached, hang_after, first, suite.as_deref())?;
-        if let Some(isolated) = isolation_trial::without_orphans(system, hang_after) {
-            return Self::of(&isolated, hang_after, None);
-        }
         check_destinations(&observed)?;
         let state =
-            if hung.is_none() { repeats.unchecked_state(&cached, hang_after) } else { None };
+            if hung.is_none() { unchecked_state(repeats, &cached, hang_after) } else { None };
+        if let Some(isolated) = isolation_trial::outside_spoiled_process(system, hang_after) {
+            return Self::of(&isolated, hang_after, None);
+        }
         let censuses = || drawn.iter().map(|(_, census)| census);
         let mut timeout_us = censuses().filter_map(longest_wait_us).max();
         // With programs, another workload that fails is reported from the first cells of the matrix.
@@ -465,6 +466,20 @@ impl Survey {
 /// Whole seconds that are safely longer than a timeout.
 fn outlasting_us(timeout_us: u64) -> u64 {
     (timeout_us + timeout_us / 2).next_multiple_of(1_000_000)
+}
+
+/// The state that outlives a run, unless isolated runs will check it.
+fn unchecked_state(
+    repeats: Vec<Repeats>,
+    system: &AnySystem,
+    hang_after: Duration,
+) -> Option<SurvivingState> {
+    let state = repeats.into_iter().find_map(|runs| runs.surviving_state(system, hang_after))?;
+    if isolation_trial::try_hosts(system, hang_after).covers_all_hosts() {
+        None
+    } else {
+        Some(state)
+    }
 }
 
 fn check_destinations(observed: &Observed) -> Result<(), PlanError> {

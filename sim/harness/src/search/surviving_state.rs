@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::isolation_trial;
 use crate::plan::Plan;
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
@@ -41,22 +40,8 @@ impl Repeats {
         }
     }
 
-    /// The state that outlives a run, unless isolated runs will check it.
-    pub(super) fn unchecked_state(
-        self,
-        system: &AnySystem,
-        hang_after: Duration,
-    ) -> Option<SurvivingState> {
-        let state = self.surviving_state(system, hang_after)?;
-        if isolation_trial::try_hosts(system, hang_after).covers_all_hosts() {
-            None
-        } else {
-            Some(state)
-        }
-    }
-
     /// Compares the runs, after making a second if there is only one. A plan that fails is repeated for its report anyway.
-    fn surviving_state(
+    pub(super) fn surviving_state(
         mut self,
         system: &AnySystem,
         hang_after: Duration,
@@ -77,6 +62,9 @@ impl Repeats {
         }
         if self.results.iter().all(|result| *result == self.results[0]) {
             return None;
+        }
+        if self.results.iter().any(|(_, has_passed)| !has_passed) {
+            system.note_spoiled_process();
         }
         // State that only the first run changes, such as a set of seen keys, leaves later runs equal.
         let first_to_differ = || {

@@ -20,6 +20,7 @@ use crate::random::Seed;
 use crate::run::watchdog::{HANG_AFTER, HungPlan};
 use crate::run::{Run, is_inspector};
 use crate::system::{AnySystem, Environment};
+use crate::world::machine;
 
 /// The parts of a system that faults can affect. Anything not listed is left alone.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -85,12 +86,12 @@ pub(super) struct Observation {
     /// The simplest workload comes first.
     pub(super) censuses: Vec<WorkloadCensus>,
     pub(super) hung: Option<HungPlan>,
-    /// Those of the simplest workload.
-    pub(super) repeats: Repeats,
+    /// Those of the simplest workload, and of the busiest if that is another.
+    pub(super) repeats: Vec<Repeats>,
 }
 
 /// The number of random workloads observed in addition to the simplest.
-const DRAWN: u64 = 3;
+pub(super) const DRAWN: u64 = 3;
 
 /// Longer waits are treated as infinite rather than as timeouts.
 pub(super) const WAIT_US_MAX: u64 = 120_000_000;
@@ -124,6 +125,7 @@ impl Observed {
         let first =
             first.map_or_else(|| QuietRun::of(system, system.simplest(), hang_after), Ok)?;
         let mut repeats = Repeats::of(&first.plan, &first.run);
+        let (mut busiest, mut most_moments) = (None, first.census.moments.len());
         let drawn = suite.is_none().then(|| run_drawn(system, &first, hang_after));
         let tests = suite.into_iter().flat_map(|suite| &suite.others).cloned().map(Ok);
         for quiet_run in std::iter::once(Ok(first)).chain(drawn.into_iter().flatten()).chain(tests)
@@ -131,6 +133,11 @@ impl Observed {
             let QuietRun { plan, run, census } = quiet_run?;
             observed.add(&run, &census);
             repeats.add(&plan, &run);
+            // The simplest workload may not reach the code that has the state.
+            if census.moments.len() > most_moments && machine::is_interposed() {
+                most_moments = census.moments.len();
+                busiest.insert(Repeats::of(&plan, &run)).add(&plan, &run);
+            }
             censuses.push((plan.work.clone(), census));
             looks.push(run.hosts.iter().map(|host| host.name.clone()).collect::<Vec<_>>());
             if run.finding.is_some() {
@@ -146,6 +153,7 @@ impl Observed {
         observed.targets.replaceable = environment.losable().map(str::to_owned).collect();
         let is_other = |host: &&String| !observed.targets.replaceable.contains(host);
         observed.targets.others = observed.targets.hosts.iter().filter(is_other).cloned().collect();
+        let repeats = [repeats].into_iter().chain(busiest).collect();
         Ok(Observation { observed, censuses, hung, repeats })
     }
 

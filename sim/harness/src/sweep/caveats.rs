@@ -61,7 +61,7 @@ pub(crate) fn system_caveats(system: &AnySystem) -> Vec<String> {
     let mut caveats = if is_shared { process_caveats() } else { Vec::new() };
     let listed =
         |hosts: &BTreeSet<String>| Vec::from_iter(hosts.iter().map(String::as_str)).join(", ");
-    if let Some(TrialResult { passed, refused }) = trial {
+    if let Some(TrialResult { passed, refused, .. }) = trial {
         if !passed.is_empty() {
             caveats.push(format!(
                 "state in a `static` outlives a run, so these hosts were isolated: {}. If they share a `static` \

@@ -37,7 +37,7 @@ pub(crate) struct Caches {
     chores: Chores,
     /// Set once a run has shown state in statics.
     pub(crate) isolation_trial: Arc<OnceLock<TrialResult>>,
-    pub(in crate::system) has_woken_orphan: Arc<AtomicBool>,
+    pub(in crate::system) is_process_spoiled: Arc<AtomicBool>,
 }
 
 impl Caches {

@@ -26,11 +26,13 @@ pub(crate) enum Isolation {
 pub(crate) struct TrialResult {
     pub(crate) passed: BTreeSet<String>,
     pub(crate) refused: BTreeSet<String>,
+    /// Whether the hosts depend on the workload, so that there may be others.
+    pub(crate) is_incomplete: bool,
 }
 
 impl TrialResult {
     pub(crate) fn covers_all_hosts(&self) -> bool {
-        !self.passed.is_empty() && self.refused.is_empty()
+        !self.passed.is_empty() && self.refused.is_empty() && !self.is_incomplete
     }
 }
 
@@ -54,13 +56,13 @@ impl AnySystem {
         Cow::Owned(system)
     }
 
-    /// Whether a host has, in any run so far, tried to wake a thread of a host that had ended.
-    pub(crate) fn has_woken_orphan(&self) -> bool {
-        self.caches.has_woken_orphan.load(Ordering::Relaxed)
+    /// Whether what earlier runs have left in this process makes even correct hosts fail in it.
+    pub(crate) fn is_process_spoiled(&self) -> bool {
+        self.caches.is_process_spoiled.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn note_orphans(&self, world: &World) {
-        self.caches.has_woken_orphan.fetch_or(world.has_woken_orphan(), Ordering::Relaxed);
+    pub(crate) fn note_spoiled_process(&self) {
+        self.caches.is_process_spoiled.store(true, Ordering::Relaxed);
     }
 }
 
