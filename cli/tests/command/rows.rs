@@ -239,12 +239,12 @@ fn a_large_table_that_a_client_has_prepared_is_compared() {
         let update =
             "psql -h db -U postgres -c \"UPDATE members SET points = points + 100 WHERE id = 7\"";
         let folder = server("postgres", "CREATE TABLE members (id int, points int);", update);
-        let fill = "[clients.fill]
+        let preparation = "[clients.fill]
             command = ['psql', '-h', 'db', '-U', 'postgres', '-c', 'INSERT INTO members SELECT generate_series(1, 40000), 0']
             after = 'db'
             prepare = true";
         let file = folder.path().join("holdover.toml");
-        fs::write(&file, [&fs::read_to_string(&file).unwrap(), fill].join("\n")).unwrap();
+        fs::write(&file, [&fs::read_to_string(&file).unwrap(), preparation].join("\n")).unwrap();
         let fault = "lose a response db -> app at UPDATE members";
         assert_run(folder.path(), fault, 1, &["FAILS points: same-data", "this run | 7 | 200"]);
     }

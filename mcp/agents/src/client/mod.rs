@@ -29,7 +29,7 @@ pub enum Transport {
     Stdio {
         /// The relay's port.
         port: u16,
-        /// Whether other lines are skipped instead of breaking [`PROTOCOL_OUTPUT`].
+        /// Whether other lines are skipped instead of breaking `PROTOCOL_OUTPUT`.
         allows_stray_output: bool,
     },
     /// Streamable HTTP.
