@@ -97,7 +97,7 @@ impl SavedPlan {
     /// # Errors
     ///
     /// Fails if `text` is not a saved plan, does not match its checksum, or is longer than
-    /// [`PLAN_BYTES_MAX`](super::PLAN_BYTES_MAX). The system validates the workload later.
+    /// [`PLAN_BYTES_MAX`](super::file::PLAN_BYTES_MAX). The system validates the workload later.
     pub fn from_toml(file: &str, text: &str) -> Result<Self, PlanError> {
         let malformed =
             |problem: &str| PlanError::Malformed { file: file.into(), problem: brief(problem) };
