@@ -39,10 +39,6 @@ impl Connector for RmcpConnector {
     }
 
     /// Saved plans count the packets of `initialize`.
-    fn handshakes(&self) -> [Handshake; 2] {
-        [Handshake::Initialize, Handshake::Discover]
-    }
-
     fn endpoint(&self, host: &str) -> String {
         format!("http://{host}{}", self.path)
     }

@@ -364,6 +364,10 @@ impl ProgramHost {
                 .as_mut()
                 .is_some_and(|probe| probe.advance(kernel, supervisor, &self.program.readiness));
             let (processes, threads) = supervisor.task_counts();
+            if self.closure.is_some() {
+                // One thread runs the closure, and the one that created it only sleeps.
+                kernel.note_spawned_threads(threads.saturating_sub(2));
+            }
             if !kernel.has_planned_faults() {
                 kernel.show(&StopsAtOnce(supervisor.stops_at_once(self.program.stop_signal)));
             }

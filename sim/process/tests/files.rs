@@ -76,8 +76,9 @@ fn an_unchanged_directory_is_ordered_by_the_boot_seed_alone() {
     require!(PYTHON);
     let script = "import os
 print(*(f'{entry.name}{entry.inode()}' for entry in os.scandir()))";
-    let [one, reversed, other] =
-        [(1, false), (1, true), (2, false)].map(|(boot_seed, is_reversed)| {
+    let cases = [(Some(1), false), (Some(1), true), (Some(2), false), (None, false), (None, true)];
+    let [one, reversed, other, unseeded, unseeded_reversed] =
+        cases.map(|(boot_seed, is_reversed)| {
             // A tmpfs lists by age, so the real orders differ.
             let directory = tempfile::tempdir_in("/dev/shm").unwrap();
             let mut names: Vec<_> = ('a'..='p').map(String::from).collect();
@@ -87,12 +88,13 @@ print(*(f'{entry.name}{entry.inode()}' for entry in os.scandir()))";
             for name in names {
                 std::fs::write(directory.path().join(name), "").unwrap();
             }
-            let mut scene = Scene::booting(u64::from(is_reversed), Some(boot_seed), None);
+            let mut scene = Scene::booting(u64::from(is_reversed), boot_seed, None);
             scene.world.program_client("a", python(script).current_dir(directory.path()));
             scene.lines()
         });
     assert_eq!(one[0].split(' ').count(), 17);
     assert_eq!(one, reversed);
+    assert_eq!(unseeded, unseeded_reversed);
     assert_ne!(one, other);
 }
 

@@ -260,6 +260,67 @@ fn hosts_that_the_simplest_workload_lacks_are_isolated() {
     assert_eq!(failure.finding.class(), "own-id");
 }
 
+/// A worker that charges each of two orders, unless its table of keys has the order.
+fn billing(is_new: fn(u8) -> bool) -> SystemBuilder {
+    let billing = system("billing", move |world| {
+        world.host("worker", move || async move {
+            for order in [1, 2] {
+                emit(format!("{} {order}", if is_new(order) { "charged" } else { "skipped" }));
+            }
+        });
+        world.client("user", || sleep(10 * SECOND));
+    });
+    billing.rule(|| {
+        Rule::new("charged-once", "No order is charged twice.", BTreeSet::new()).on(
+            |seen, step: &String| {
+                holds(step.starts_with("skipped") || seen.insert(step.clone()), || step.clone())
+            },
+        )
+    })
+}
+
+#[test]
+fn keys_that_an_earlier_test_has_stored_are_lost_in_a_restart() {
+    static KEYS: Mutex<BTreeSet<u8>> = Mutex::new(BTreeSet::new());
+    KEYS.lock().unwrap().extend([1, 2]);
+    let in_memory = || billing(|order| KEYS.lock().unwrap().insert(order));
+    let failure = in_memory().sweep().runs(200).jobs(1).first_failure().expect("a restart forgets");
+    assert_eq!(failure.finding.class(), "charged-once");
+
+    let kill = "system = 'billing'\nplan.faults = ['kill worker, restart after 1s at 2s']";
+    let shown = replay(&in_memory().into(), SavedPlan::from_toml("plan", kill).unwrap()).unwrap();
+    assert_eq!(shown.found(), "charged-once");
+}
+
+#[test]
+fn a_fake_in_a_static_that_the_test_resets_stays_shared() {
+    static LEDGER: Mutex<BTreeSet<u8>> = Mutex::new(BTreeSet::new());
+    let durable = billing(|order| LEDGER.lock().unwrap().insert(order));
+    let reset = || {
+        LEDGER.lock().unwrap().clear();
+        Rule::new("reset", "Each run starts with an empty ledger.", ()).on(|(), _: &String| Ok(()))
+    };
+    let kill = "system = 'billing'\nplan.faults = ['kill worker, restart after 1s at 2s']";
+    let saved = SavedPlan::from_toml("plan", kill).unwrap();
+    let shown = replay(&durable.rule(reset).into(), saved).unwrap();
+    assert_eq!((shown.found(), shown.saved.plan.isolated.len()), ("none", 0));
+}
+
+#[test]
+fn a_plan_cannot_isolate_an_unknown_host() {
+    let text = "system = 'workers'\nplan.isolated = ['workre-1']";
+    let saved = SavedPlan::from_toml("plan", text).unwrap();
+    let error = replay(&workers(unique_id, |_| ()).into(), saved).unwrap_err().to_string();
+    assert!(error.contains("`workre-1` in plan.isolated") && error.contains("worker-1"), "{error}");
+}
+
+#[test]
+fn the_later_choice_of_isolation_counts() {
+    let counting = || workers(counter!(), |_| ());
+    assert_eq!(failed_rule(&sweep(counting().without_isolation().isolated())), Some("own-id"));
+    assert_eq!(failed_rule(&sweep(counting().isolated().without_isolation())), None);
+}
+
 /// Waits on a thread that its first user starts, as the crate `futures-timer` does.
 async fn wait_on_global_thread() {
     static THREAD: LazyLock<mpsc::Sender<oneshot::Sender<()>>> = LazyLock::new(|| {
@@ -276,6 +337,7 @@ async fn wait_on_global_thread() {
 #[test]
 fn a_global_thread_works_after_a_restart() {
     const IS_CHILD: &str = "STATICS_IS_CHILD";
+    static BOOTS: AtomicU64 = AtomicU64::new(0);
     if env::var_os(IS_CHILD).is_none() {
         let mut child = Command::new(env::current_exe().unwrap());
         child.args(["--exact", "a_global_thread_works_after_a_restart"]).env(IS_CHILD, "1");
@@ -302,4 +364,17 @@ fn a_global_thread_works_after_a_restart() {
     }
     let shared = replay(&service().without_isolation().into(), kill()).unwrap();
     assert_eq!(shared.found(), "everything-settles");
+
+    // Work that is stuck for another reason still fails, although it ends in isolation.
+    let stuck = system("workers", |world| {
+        BOOTS.store(0, SeqCst);
+        world.client("worker", || async {
+            if BOOTS.fetch_add(1, SeqCst) > 0 {
+                std::future::pending::<()>().await;
+            }
+            sleep(10 * SECOND).await;
+        });
+        world.restart_policy("worker", RestartPolicy::on_failure());
+    });
+    assert_eq!(replay(&stuck.into(), kill()).unwrap().found(), "everything-settles");
 }

@@ -106,6 +106,8 @@ pub struct HostFacts {
     pub is_off: bool,
     /// Whether its code has opened a file for writing.
     pub keeps_files: bool,
+    /// The most threads that its code has had at once, apart from the one that began it.
+    pub most_spawned_threads: usize,
 }
 
 impl Host {
@@ -152,12 +154,17 @@ impl Host {
         }
     }
 
+    pub(super) fn note_spawned_threads(&mut self, count: usize) {
+        self.lifecycle.most_spawned_threads = self.lifecycle.most_spawned_threads.max(count);
+    }
+
     pub(super) fn facts(&self) -> HostFacts {
         HostFacts {
             name: self.name.to_string(),
             is_client: self.client.is_some(),
             is_off: self.is_off,
             keeps_files: self.keeps_files,
+            most_spawned_threads: self.lifecycle.most_spawned_threads,
         }
     }
 
@@ -203,6 +210,7 @@ pub(super) struct Lifecycle {
     /// Whether an isolated host lacks something that the test's process has, if that is known.
     pub(super) needs_test_process: Option<bool>,
     pub(super) has_woken_orphan: bool,
+    pub(super) most_spawned_threads: usize,
     /// The host runs only holdover's own code.
     pub(super) is_built_in: bool,
     /// The host is a client whose failure after a fault does not end the run.

@@ -33,6 +33,7 @@ mod faults;
 mod fingerprint;
 mod first_run;
 mod follow_ups;
+mod footprint;
 mod hold;
 pub(crate) mod in_process;
 pub(crate) mod isolation_trial;

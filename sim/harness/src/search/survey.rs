@@ -93,11 +93,14 @@ impl Survey {
             None => Suite::survey(&cached, hang_after, &Audience::none())?.map(Arc::new),
         };
         let first = first.map(|FirstRun { plan, run, census, .. }| QuietRun { plan, run, census });
-        let Observation { observed, censuses: mut drawn, hung, repeats } =
+        let Observation { observed, censuses: mut drawn, hung, repeats, busiest } =
             Observed::within(&cached, hang_after, first, suite.as_deref())?;
         check_destinations(&observed)?;
         let state =
             if hung.is_none() { unchecked_state(repeats, &cached, hang_after) } else { None };
+        if hung.is_none() {
+            isolation_trial::compare_with_fresh_statics(system, &busiest, hang_after);
+        }
         if let Some(isolated) = isolation_trial::outside_spoiled_process(system, hang_after) {
             return Self::of(&isolated, hang_after, None);
         }

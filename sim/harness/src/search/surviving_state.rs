@@ -25,12 +25,11 @@ pub(super) struct Repeats {
     plan: Plan,
     /// Each digest, and whether its run has passed. A panic alone changes no digest.
     results: Vec<([u8; 32], bool)>,
-    has_passed: bool,
 }
 
 impl Repeats {
-    pub(super) fn of(plan: &Plan, run: &Run) -> Self {
-        Self { plan: plan.clone(), results: Vec::new(), has_passed: run.finding.is_none() }
+    pub(super) fn of(plan: &Plan) -> Self {
+        Self { plan: plan.clone(), results: Vec::new() }
     }
 
     /// Keeps the result if the run is one of this plan.
@@ -46,7 +45,8 @@ impl Repeats {
         system: &AnySystem,
         hang_after: Duration,
     ) -> Option<SurvivingState> {
-        if !self.has_passed || system.interface().is_file() {
+        let (_, has_passed) = self.results.first()?;
+        if !has_passed || system.interface().is_file() {
             return None;
         }
         let in_process = system.rehearse(&self.plan).ok().filter(World::has_in_process_hosts);

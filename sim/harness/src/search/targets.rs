@@ -88,10 +88,12 @@ pub(super) struct Observation {
     pub(super) hung: Option<HungPlan>,
     /// Those of the simplest workload, and of the busiest if that is another.
     pub(super) repeats: Vec<Repeats>,
+    /// The run with the most moments, or else the one that has failed.
+    pub(super) busiest: QuietRun,
 }
 
 /// The number of random workloads observed in addition to the simplest.
-pub(super) const DRAWN: u64 = 3;
+const DRAWN: u64 = 3;
 
 /// Longer waits are treated as infinite rather than as timeouts.
 pub(super) const WAIT_US_MAX: u64 = 120_000_000;
@@ -124,20 +126,22 @@ impl Observed {
         let (mut looks, mut censuses) = (Vec::new(), Vec::new());
         let first =
             first.map_or_else(|| QuietRun::of(system, system.simplest(), hang_after), Ok)?;
-        let mut repeats = Repeats::of(&first.plan, &first.run);
-        let (mut busiest, mut most_moments) = (None, first.census.moments.len());
+        let mut repeats = Repeats::of(&first.plan);
+        let (mut busiest_repeats, mut busiest) = (None, first.clone());
         let drawn = suite.is_none().then(|| run_drawn(system, &first, hang_after));
         let tests = suite.into_iter().flat_map(|suite| &suite.others).cloned().map(Ok);
         for quiet_run in std::iter::once(Ok(first)).chain(drawn.into_iter().flatten()).chain(tests)
         {
-            let QuietRun { plan, run, census } = quiet_run?;
+            let quiet_run = quiet_run?;
+            let is_busier = quiet_run.census.moments.len() > busiest.census.moments.len();
+            // The simplest workload may not reach the code that has the state.
+            if (is_busier || !quiet_run.census.has_passed) && machine::is_interposed() {
+                busiest = quiet_run.clone();
+                busiest_repeats.insert(Repeats::of(&busiest.plan)).add(&busiest.plan, &busiest.run);
+            }
+            let QuietRun { plan, run, census } = quiet_run;
             observed.add(&run, &census);
             repeats.add(&plan, &run);
-            // The simplest workload may not reach the code that has the state.
-            if census.moments.len() > most_moments && machine::is_interposed() {
-                most_moments = census.moments.len();
-                busiest.insert(Repeats::of(&plan, &run)).add(&plan, &run);
-            }
             censuses.push((plan.work.clone(), census));
             looks.push(run.hosts.iter().map(|host| host.name.clone()).collect::<Vec<_>>());
             if run.finding.is_some() {
@@ -153,8 +157,8 @@ impl Observed {
         observed.targets.replaceable = environment.losable().map(str::to_owned).collect();
         let is_other = |host: &&String| !observed.targets.replaceable.contains(host);
         observed.targets.others = observed.targets.hosts.iter().filter(is_other).cloned().collect();
-        let repeats = [repeats].into_iter().chain(busiest).collect();
-        Ok(Observation { observed, censuses, hung, repeats })
+        let repeats = [repeats].into_iter().chain(busiest_repeats).collect();
+        Ok(Observation { observed, censuses, hung, repeats, busiest })
     }
 
     fn add(&mut self, run: &Run, census: &Census) {
@@ -243,6 +247,17 @@ impl Observed {
     }
 }
 
+fn drawn_works(system: &AnySystem) -> impl Iterator<Item = Value> {
+    (0..DRAWN).map(|seed| system.draw(Seed(seed)))
+}
+
+/// The simplest workload and the random ones, each once.
+pub(super) fn surveyed_works(system: &AnySystem) -> Vec<Value> {
+    let mut works = vec![system.simplest()];
+    drawn_works(system).for_each(|work| note(&mut works, work));
+    works
+}
+
 /// The fault-free runs of the random workloads, made in batches as they are needed.
 fn run_drawn<'a>(
     system: &'a AnySystem,
@@ -252,7 +267,7 @@ fn run_drawn<'a>(
     let (saves_runs, heal_at_us) = (first.census.policy().saves_runs, first.plan.heal_at_us);
     let outlasts_clients = first.census.outlasts_clients();
     let mut known = vec![first.plan.work.clone()];
-    let mut works = (0..DRAWN).map(|seed| system.draw(Seed(seed))).filter(move |work| {
+    let mut works = drawn_works(system).filter(move |work| {
         let is_repeat = saves_runs && known.contains(work);
         known.push(work.clone());
         !is_repeat

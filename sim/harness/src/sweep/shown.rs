@@ -14,7 +14,9 @@ use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::rule::KnownFailure;
 use crate::run::{Activity, Finding, Run, watchdog};
-use crate::search::isolation_trial::{run_both_ways, try_hosts};
+use crate::search::isolation_trial::{
+    check_isolated_hosts, compare_work_of, run_both_ways, try_hosts,
+};
 use crate::stand_in::open_question::OpenQuestion;
 use crate::system::AnySystem;
 use crate::wire::Capture;
@@ -43,6 +45,7 @@ impl Shown {
     /// Runs one seed of a sweep twice.
     pub fn of_seed(sweep: &Sweep, seed: Seed) -> Self {
         let (plan, run) = (sweep.plan(seed), |plan: &Plan| Self::of_plan(sweep, plan));
+        compare_work_of(&sweep.system, &plan, sweep.hang_after);
         run_both_ways(&sweep.system, &plan, sweep.hang_after, run, |shown| {
             shown.run.finding.as_ref()
         })
@@ -224,6 +227,8 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: &SavedPlan) -> Result<Sh
         }
         Ok(shown)
     };
+    check_isolated_hosts(system, &saved.plan)?;
+    compare_work_of(system, &saved.plan, hang_after);
     run_both_ways(system, &saved.plan, hang_after, replay, |shown| {
         shown.as_ref().ok()?.run.finding.as_ref()
     })

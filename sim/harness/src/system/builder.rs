@@ -28,6 +28,7 @@ pub fn system(name: &str, build: impl Fn(&mut World) + Send + Sync + 'static) ->
     SystemBuilder {
         name: name.into(),
         preparations: Vec::new(),
+        choose_isolation: |_| (),
         build: Arc::new(build),
         rules: Vec::new(),
         stand_ins: Vec::new(),
@@ -54,6 +55,7 @@ type MakeRules = Arc<dyn Fn() -> Rules + Send + Sync>;
 pub struct SystemBuilder {
     name: String,
     preparations: Vec<fn(&mut World)>,
+    choose_isolation: fn(&mut World),
     build: Build,
     rules: Vec<MakeRules>,
     stand_ins: Vec<StandIn>,
@@ -124,14 +126,15 @@ impl SystemBuilder {
     /// This needs x86-64 or aarch64 Linux with glibc. Elsewhere, running the system panics.
     #[must_use]
     pub fn isolated(mut self) -> Self {
-        self.preparations.push(isolation::isolate);
+        self.choose_isolation = isolation::isolate;
         self
     }
 
-    /// Keeps all Rust hosts in the test's process. See [`World::without_isolation`].
+    /// Keeps all Rust hosts in the test's process, also after [`isolated`](Self::isolated). See
+    /// [`World::without_isolation`].
     #[must_use]
     pub fn without_isolation(mut self) -> Self {
-        self.preparations.push(World::without_isolation);
+        self.choose_isolation = World::without_isolation;
         self
     }
 
@@ -254,6 +257,7 @@ impl System for SystemBuilder {
     }
 
     fn build(&self, world: &mut World, (): &()) {
+        (self.choose_isolation)(world);
         for prepare in &self.preparations {
             prepare(world);
         }

@@ -202,9 +202,8 @@ pub enum TraceError {
 impl Trace {
     /// The trace as JSON, on one line.
     pub fn to_json(&self) -> String {
-        let stored = migration::with_marks_in_logs(self);
         printable_json(
-            &serde_json::to_string(&stored).expect("a trace is plain data with names as keys"),
+            &serde_json::to_string(self).expect("a trace is plain data with names as keys"),
         )
     }
 

@@ -2,7 +2,7 @@
 //!
 //! The real order depends on the machine's kernel and file system. A changed directory takes its order
 //! from the run's seed, and an unchanged one from the boot seed, which keeps boot images valid. Without a
-//! boot seed it keeps its real order, on which saved plans depend. `/tmp` usually lists only the host's files.
+//! boot seed, that order is the same in every run. `/tmp` usually lists only the host's files.
 
 use std::ffi::{CStr, OsStr};
 use std::ops::Range;
@@ -47,26 +47,24 @@ fn list(call: &mut Call<'_>) -> Outcome {
     let (disk, directory) = (&call.machine.disk, call.borrow(descriptor)?);
     let own_path = disk.view.path_of(&directory).unwrap_or_default();
     let is_unlisted = call.machine.unlisted.contains(&&*own_path);
-    let boot_seed = call.kernel.boot_seed().or(is_unlisted.then_some(Seed(0)));
-    if !disk.is_changed && boot_seed.is_none() {
-        return Ok(Step::Pass);
-    }
+    let boot_seed = call.kernel.boot_seed().unwrap_or(Seed(0));
     let status = fstat(&directory)?;
     if status.st_mode & libc::S_IFMT != libc::S_IFDIR || disk.stamps.is_in_procfs(&status) {
         return Ok(Step::Pass);
     }
     let (start, disk) = (lseek(&directory, 0, Whence::SeekCur)?, &mut call.machine.disk);
     // A listing keeps the order in which it began.
-    let (key, offsets) = match boot_seed {
-        _ if start == END => return Ok(Step::Return(0)),
-        _ if CHANGED.contains(&start)
-            || start == 0 && stamp::is_set(&status) && !call.machine.lists_by_boot_seed =>
-        {
-            let draw = || call.kernel.random("directories").next_u64();
-            (*disk.ledger.order.get_or_insert_with(draw), CHANGED)
-        }
-        Some(seed) if UNCHANGED.contains(&start) || start == 0 => (seed.0, UNCHANGED),
-        _ => return Ok(Step::Pass),
+    let (key, offsets) = if start == END {
+        return Ok(Step::Return(0));
+    } else if CHANGED.contains(&start)
+        || start == 0 && stamp::is_set(&status) && !call.machine.lists_by_boot_seed
+    {
+        let draw = || call.kernel.random("directories").next_u64();
+        (*disk.ledger.order.get_or_insert_with(draw), CHANGED)
+    } else if UNCHANGED.contains(&start) || start == 0 {
+        (boot_seed.0, UNCHANGED)
+    } else {
+        return Ok(Step::Pass);
     };
     let mut records: Vec<_> = read_all(&directory)?
         .into_iter()

@@ -59,6 +59,11 @@ impl Kernel {
         self.core.borrow().hosts[self.host].client.is_some()
     }
 
+    /// Reports how many threads its code has now, apart from the one that began it.
+    pub fn note_spawned_threads(&self, count: usize) {
+        self.core.borrow_mut().hosts[self.host].note_spawned_threads(count);
+    }
+
     /// Whether a start should run the next version.
     pub fn is_upgraded(&self) -> bool {
         self.core.borrow().hosts[self.host].lifecycle.is_upgraded

@@ -15,7 +15,9 @@ pub use crate::world::seat::{Place, Seat};
 pub fn begin(name: Name, seat: Arc<dyn Seat>) {
     context::try_with_current(|core, host| {
         let random = core.stream_of(host, "threads");
-        core.hosts[host].threads.begin(name, seat, || random);
+        let host = &mut core.hosts[host];
+        host.threads.begin(name, seat, || random);
+        host.note_spawned_threads(host.threads.names().count() - 1);
     });
 }
 

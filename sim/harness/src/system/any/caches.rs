@@ -37,6 +37,8 @@ pub(crate) struct Caches {
     chores: Chores,
     /// Set once a run has shown state in statics.
     pub(crate) isolation_trial: Arc<OnceLock<TrialResult>>,
+    /// Set once a fault-free run has been repeated with fresh statics.
+    pub(crate) fresh_statics_comparison: Arc<OnceLock<()>>,
     pub(in crate::system) is_process_spoiled: Arc<AtomicBool>,
 }
 

@@ -22,7 +22,7 @@ pub(crate) enum Isolation {
 }
 
 /// The in-process hosts, by whether they can be isolated unasked. Both are empty if none may be.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct TrialResult {
     pub(crate) passed: BTreeSet<String>,
     pub(crate) refused: BTreeSet<String>,
@@ -43,6 +43,7 @@ impl AnySystem {
         self.isolation = Isolation::All;
         self.caches.design_verdict = Arc::default();
         self.caches.isolation_trial = Arc::default();
+        self.caches.is_process_spoiled = Arc::default();
         self
     }
 
