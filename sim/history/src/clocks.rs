@@ -32,12 +32,16 @@ impl WallClocks {
 
     /// How far a host's clock is ahead of the true time at some moment of the run.
     pub(crate) fn offset_ms(&self, host: &str, at_ns: u64) -> i64 {
+        self.offset_us(host, at_ns) / 1_000
+    }
+
+    pub(crate) fn offset_us(&self, host: &str, at_ns: u64) -> i64 {
         let changes = self.changes.get(host).into_iter().flatten();
         let offsets_us = changes.filter_map(|change| {
             let lasted_ms = (at_ns.checked_sub(change.at_ns)? / 1_000_000).cast_signed();
             Some(change.step_us.saturating_add(lasted_ms.saturating_mul(change.rate_ppm) / 1_000))
         });
-        offsets_us.fold(0, i64::saturating_add) / 1_000
+        offsets_us.fold(0, i64::saturating_add)
     }
 }
 

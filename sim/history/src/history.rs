@@ -7,13 +7,15 @@ use std::sync::{Arc, OnceLock};
 use holdover_wire::{Boundary, Cells, ResponseClass};
 
 use crate::cause::flow::{self, Cause, Step};
+use crate::changes::change::StoreChange;
 use crate::clocks::WallClocks;
 use crate::compensation::mark_cancelled;
 use crate::operation::{Host, HostKind, Kind, Operation};
 use crate::outside::{OutsideWrite, Sending};
 use crate::request::ClientRequest;
 use crate::rows::cells;
-use crate::rows::table::{Table, Tables};
+use crate::rows::table::Table;
+use crate::rows::tables::Tables;
 use crate::rows::write::{RowWrite, statements};
 use crate::state::collection::State;
 use crate::text::Words;
@@ -69,6 +71,10 @@ pub struct History {
     pub writes: Vec<OutsideWrite>,
     /// The committed writes to tables, in the order in which they were made.
     pub row_writes: Vec<RowWrite>,
+    /// What the stores say that they have changed, in order. A server's changes come with its [rows](Self::set_tables).
+    pub changes: Vec<Arc<StoreChange>>,
+    /// The servers whose changes are among those, each with whether they name every changed row and its author.
+    pub(crate) streamed_hosts: BTreeMap<Arc<str>, bool>,
     /// The committed rows at the end. `None` if they were not read.
     pub(crate) tables: Option<Tables>,
     /// The answers to the reads, the keys and the files at the end. `None` if they were not read.
@@ -90,7 +96,7 @@ pub struct History {
     /// The outcome of each operation.
     pub(crate) outcomes: Vec<Outcome>,
     pub(crate) syncs_ns: BTreeMap<Arc<str>, Vec<u64>>,
-    stops_ns: BTreeMap<Arc<str>, Vec<u64>>,
+    pub(crate) stops_ns: BTreeMap<Arc<str>, Vec<u64>>,
     pub(crate) has_failed_client: bool,
     pub(crate) start_unix_ns: u64,
     pub(crate) clocks: WallClocks,
@@ -153,10 +159,13 @@ impl History {
         let retries = calls.filter(|call| operations[*call].delivery.is_retry).collect();
         let outcomes = outcomes(&operations);
         let mut row_writes = statements(&operations, |index| outcomes[index].is_applied);
+        let changes = file_writes.iter().flat_map(|write| write.changes.clone()).collect();
         row_writes.extend(file_writes);
         row_writes.sort_by_key(|write| write.at_ns);
         Self {
             row_writes,
+            changes,
+            streamed_hosts: BTreeMap::new(),
             tables: None,
             read_ns: None,
             state: None,
@@ -205,6 +214,18 @@ impl History {
     pub(crate) fn unix_ms_on(&self, host: &Host, at_ns: u64) -> i64 {
         let true_ms = (self.start_unix_ns.saturating_add(at_ns) / 1_000_000).cast_signed();
         true_ms.saturating_add(self.clocks.offset_ms(&host.name, at_ns))
+    }
+
+    pub(crate) fn unix_us_on(&self, host: &str, at_ns: u64) -> i64 {
+        let true_us = (self.start_unix_ns.saturating_add(at_ns) / 1_000).cast_signed();
+        true_us.saturating_add(self.clocks.offset_us(host, at_ns))
+    }
+
+    /// The writes of an act, one for each table.
+    pub(crate) fn writes_of_act(&self, act: usize) -> &[RowWrite] {
+        let Some(first) = self.acts()[act].row_write else { return &[] };
+        let further = self.row_writes[first + 1..].iter().take_while(|write| write.is_secondary);
+        &self.row_writes[first..=first + further.count()]
     }
 
     /// The values of a write to a file, or of its statement.
@@ -262,8 +283,13 @@ impl History {
         !self.requests.is_empty() && !self.writes.iter().any(is_own_write)
     }
 
-    /// Adds the rows at the end. A write to a partition then names its table.
+    /// Adds the rows at the end, and the changes that were read with them. A write to a partition then names its table.
     pub fn set_tables(&mut self, tables: Tables) {
+        for stream in tables.streams() {
+            if !self.streamed_hosts.contains_key(&stream.host) {
+                self.apply_stream(stream, &tables);
+            }
+        }
         for write in &mut self.row_writes {
             let is_parent = |table: &&Table| {
                 table.partitions.iter().any(|path| write.goes_to(&table.role, path))
@@ -272,8 +298,9 @@ impl History {
                 write.table.clone_from(&parent.path);
             }
         }
-        self.tables = Some(tables);
-        self.derived.works.take();
+        self.tables = Some(tables.with_streams(Vec::new()));
+        self.derived =
+            Derived { cells: std::mem::take(&mut self.derived.cells), ..Derived::default() };
     }
 
     /// Takes the rows of another run of its workload, for their columns and keys.

@@ -10,6 +10,8 @@ mod baseline;
 #[doc(hidden)]
 pub mod cause;
 #[doc(hidden)]
+pub mod changes;
+#[doc(hidden)]
 pub mod check;
 mod clocks;
 #[doc(hidden)]

@@ -85,6 +85,17 @@ pub struct Program {
     pub(crate) preset: Option<Preset>,
     /// Those of `arguments` that the program does not get while it prepares data.
     pub(crate) arguments_of_runs: Vec<OsString>,
+    pub(crate) last_step: Option<LastStep>,
+}
+
+/// A job that adjusts a server's data after all other preparation.
+///
+/// It changes none of the user's data, so the identity of that data in a saved plan stays the same.
+#[derive(Clone, Debug)]
+pub(crate) struct LastStep {
+    /// The volume, as the server sees it.
+    pub(crate) volume: PathBuf,
+    pub(crate) program: Box<Program>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -175,6 +186,7 @@ impl Program {
             interface: Interface::Rust,
             preset: None,
             arguments_of_runs: Vec::new(),
+            last_step: None,
         }
     }
 

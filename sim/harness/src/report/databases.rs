@@ -177,6 +177,9 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         Fact::UnreadRows { reason } => {
             format!("warning: the rows of {host} were not read: {reason}")
         }
+        Fact::UnreadChanges { reason } => format!(
+            "note: the changes of {host} were not read, so its writes were inferred from their statements: {reason}"
+        ),
         Fact::UnjudgedRace { reason } => {
             format!("warning: a race on {host} was not judged, because {reason}")
         }

@@ -28,7 +28,12 @@ pub fn of(system: &AnySystem, shown: &Shown) -> Vec<String> {
 /// Gives the trace of a run the explanation of its failure.
 pub fn add_to(trace: Trace, system: &AnySystem, shown: &Shown) -> Trace {
     let (steps, notes) = steps_and_notes(system, shown);
-    Trace { explanation: sentences(&steps, &notes), steps, notes, ..trace }
+    let versions = if shown.run.finding.is_some() {
+        Analysis::of(system, shown).transcript.versions.clone()
+    } else {
+        Vec::new()
+    };
+    Trace { explanation: sentences(&steps, &notes), steps, notes, versions, ..trace }
 }
 
 fn steps_and_notes(system: &AnySystem, shown: &Shown) -> (Vec<String>, Vec<String>) {

@@ -151,6 +151,7 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::LargeTable
         | Fact::ForbiddenTable
         | Fact::VirtualTable
+        | Fact::UnreadChanges { .. }
         | Fact::Server(_)
         | Fact::UnreadAfterFaults { .. }
         | Fact::ComparedRecords(_)

@@ -247,6 +247,11 @@ fn steps_section(steps: &[impl AsRef<str>], notes: &[String], page: Page) -> Str
     section("what happened", steps.chain(notes.iter().map(|note| page.paragraph("  ", note))))
 }
 
+fn versions_section(versions: &[String], page: Page) -> String {
+    let Some((heading, lines)) = versions.split_first() else { return String::new() };
+    section(&printable(heading), lines.iter().map(|line| page.item("  - ", line)))
+}
+
 fn remedy_section(remedies: &[String], page: Page) -> String {
     let marker = if remedies.len() > 1 { "  - " } else { "  " };
     section("how to fix it", remedies.iter().map(|remedy| page.item(marker, remedy)))
@@ -277,6 +282,7 @@ fn run_details(system: &AnySystem, shown: &Shown, page: Page) -> String {
     let remedies = [&explanation.remedies[..], advice].concat();
     let stuck = transcript.stuck.iter().map(|line| page.lines(&indented(line)));
     let story = steps_section(steps, notes, page)
+        + &versions_section(&transcript.versions, page)
         + &section("stuck", stuck)
         + &remedy_section(&remedies, page);
     let mut plan =

@@ -4,6 +4,7 @@
 use super::stuck::Standstill;
 use crate::plan::Plan;
 use crate::rule::explanation::StepPlace;
+use crate::run::Diagnosis;
 use crate::run::located::Located;
 use crate::run::staged::is_staging;
 use crate::run::{Finding, Run, WorkStep, watchdog};
@@ -33,6 +34,8 @@ pub(super) struct Transcript {
     evidence_calls: Vec<EvidenceCall>,
     /// Whether a rule for work or rows has explained the failure. It may list steps that are no requests.
     pub(super) has_listed_steps: bool,
+    /// A heading, and then a line for each version of the wrong row. Empty if they are not known.
+    pub(super) versions: Vec<String>,
     /// The requests among those steps.
     pub(super) steps: Vec<ListedStep>,
 }
@@ -115,7 +118,9 @@ impl Transcript {
             activity.diagnosis.zip(transcript.conversation.as_mut())
         {
             transcript.has_listed_steps = true;
-            for (step, line) in diagnosis.steps.iter().zip(diagnosis.source_lines(system)) {
+            let lines = diagnosis.source_lines(system);
+            transcript.versions = versions(&diagnosis, &lines);
+            for (step, line) in diagnosis.steps.iter().zip(lines) {
                 let calls = calls_of(step, conversation);
                 for call in &calls {
                     conversation.require(*call);
@@ -152,6 +157,17 @@ impl Transcript {
         let location = self.locations.iter().find(|one| one.fired_index == fired_index)?;
         Some((&location.host, &location.line))
     }
+}
+
+/// `lines` are those of the diagnosis's probes.
+fn versions(diagnosis: &Diagnosis, lines: &[Option<SourceLine>]) -> Vec<String> {
+    let Some(versions) = &diagnosis.versions else { return Vec::new() };
+    let mut texts = vec![format!("versions of {}", versions.row)];
+    for (version, probe) in versions.lines.iter().zip(&diagnosis.writer_probes) {
+        let line = probe.and_then(|probe| lines[probe].as_ref());
+        texts.push(format!("{}{}", version.text, line.map_or_default(|line| format!(" ({line})"))));
+    }
+    texts
 }
 
 /// The calls that stand for a step. Of several jobs, the one next to the nearest fault is taken.

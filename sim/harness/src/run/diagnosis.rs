@@ -2,11 +2,14 @@
 
 use std::sync::Arc;
 
-use holdover_history::History;
+use holdover_history::changes::RowVersions;
 use holdover_history::check::RuleId;
+use holdover_history::{History, Operation};
 
 use super::failure_site::FailureSite;
 use super::reference_plan::ReferencePlan;
+use crate::check::wording::versions::{self, VersionLines};
+use crate::evidence::Secrets;
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::rule::explanation::StepPlace;
 use crate::wire::Request;
@@ -19,7 +22,11 @@ pub(crate) struct Diagnosis {
     /// The reference, which has all the steps that the explanation lists.
     pub(super) recipe: ReferencePlan,
     pub(crate) steps: Vec<WorkStep>,
-    /// A harmless fault at each of those steps.
+    /// The versions of the wrong row, if its store has reported them.
+    pub(crate) versions: Option<VersionLines>,
+    /// For each of those, the index of its writer among the `probes`.
+    pub(crate) writer_probes: Vec<Option<usize>>,
+    /// A harmless fault at each of the steps, and then at each further writer.
     pub(super) probes: Vec<PlannedFault>,
     pub(super) last_step_us: u64,
     /// Whether work in skipped time could still mend the failure.
@@ -50,24 +57,50 @@ impl Diagnosis {
             role: Arc::clone(&step.host.role),
             request: step.request.clone(),
         });
-        let probes = steps().map(|step| {
-            let from = step.host.name.to_string();
-            let to = step.peer_name().unwrap_or_default().to_owned();
-            let trigger = Trigger::BeforePacket {
-                from: from.clone(),
-                to: to.clone(),
-                nth: step.delivery.packet.unwrap_or(u64::MAX),
-            };
-            PlannedFault { trigger, fault: Fault::Late { from, to, extra_us: 1 } }
-        });
         Self {
             rule,
             site,
             recipe: recipe.clone(),
             steps: work_steps.collect(),
-            probes: probes.collect(),
+            versions: None,
+            writer_probes: Vec::new(),
+            probes: steps().map(probe).collect(),
             last_step_us: steps().map(|step| step.at_ns / 1_000).max().unwrap_or(0),
             may_recover: false,
         }
     }
+
+    /// A writer has a source line if the `reference` makes the same request.
+    pub(super) fn add_versions(
+        &mut self,
+        versions: &RowVersions,
+        reference: &History,
+        secrets: &Secrets,
+    ) {
+        let lines = versions::lines(versions, secrets);
+        for line in &lines.lines {
+            let usual = line.request.as_ref().and_then(|(role, request)| {
+                let mut calls = reference.operations.iter();
+                calls.find(|call| call.host.role == *role && call.request.as_ref() == Some(request))
+            });
+            let place = usual.map(|step| {
+                self.last_step_us = self.last_step_us.max(step.at_ns / 1_000);
+                let probe = probe(step);
+                self.probes.iter().position(|known| *known == probe).unwrap_or_else(|| {
+                    self.probes.push(probe);
+                    self.probes.len() - 1
+                })
+            });
+            self.writer_probes.push(place);
+        }
+        self.versions = Some(lines);
+    }
+}
+
+fn probe(step: &Operation) -> PlannedFault {
+    let from = step.host.name.to_string();
+    let to = step.peer_name().unwrap_or_default().to_owned();
+    let nth = step.delivery.packet.unwrap_or(u64::MAX);
+    let trigger = Trigger::BeforePacket { from: from.clone(), to: to.clone(), nth };
+    PlannedFault { trigger, fault: Fault::Late { from, to, extra_us: 1 } }
 }

@@ -18,6 +18,8 @@ mod absences;
 mod activity;
 pub(crate) mod addresses;
 pub(crate) mod behind;
+#[cfg(test)]
+mod change_log_tests;
 mod connection_advice;
 mod crash_loop;
 mod diagnosis;
@@ -67,7 +69,7 @@ use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, World};
 use connection_advice::ConnectionAdvice;
-pub(crate) use diagnosis::WorkStep;
+pub(crate) use diagnosis::{Diagnosis, WorkStep};
 use execution::Execution;
 pub(crate) use failure_site::FailureSite;
 pub(crate) use finding::EVERYTHING_SETTLES;

@@ -139,6 +139,10 @@ pub(crate) enum Fact {
     UnreadRows {
         reason: String,
     },
+    /// Its rows were read, but not the changes that led to them.
+    UnreadChanges {
+        reason: String,
+    },
     /// The workload writes to a store whose data is never read.
     UnreadStore,
     /// A copy of this request to a server changed rows again, and counted as a request of its own.

@@ -100,6 +100,7 @@ impl Trace {
             explanation,
             steps: Vec::new(),
             notes,
+            versions: Vec::new(),
             told: vec![format!(
                 "shortest counterexample found by exhaustive search: {} steps",
                 steps.len()

@@ -95,6 +95,9 @@ pub struct Trace {
     /// The other sentences, apart from the finding itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
+    /// A heading, and then a line for each version of a row that ends wrong.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub versions: Vec<String>,
     /// The description of the plan, one line per element.
     pub told: Vec<String>,
     /// The plan, if the trace is of a simulated run.

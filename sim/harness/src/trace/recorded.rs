@@ -58,6 +58,7 @@ impl Trace {
             explanation: explanation(Some(&found)),
             steps: Vec::new(),
             notes: Vec::from_iter(rule_note(&found)),
+            versions: Vec::new(),
             found: Some(found),
             told: Vec::new(),
             plan: None,

@@ -126,6 +126,7 @@ impl Trace {
             explanation: explanation(found.as_ref()),
             steps: Vec::new(),
             notes: Vec::from_iter(found.as_ref().and_then(rule_note)),
+            versions: Vec::new(),
             found,
             told: system.describe(plan, &labels).lines().map(str::to_owned).collect(),
             plan: Some(plan.clone()),

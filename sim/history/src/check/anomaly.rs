@@ -4,6 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use super::rule::RuleId;
 use crate::cause::redelivery_behind;
+use crate::changes::RowVersions;
 use crate::comparison::Difference;
 use crate::history::History;
 use crate::operation::Operation;
@@ -146,6 +147,7 @@ pub enum Evidence {
         reference: Arc<History>,
         compared: Compared,
         stopped: Option<Stopped>,
+        versions: Option<RowVersions>,
     },
     Race {
         violation: RaceViolation,
@@ -168,6 +170,15 @@ pub enum Evidence {
 }
 
 impl Evidence {
+    /// The versions of the row that ends wrong, if its store has reported them.
+    pub fn versions(&self) -> Option<&RowVersions> {
+        match self {
+            Self::Rows { versions, .. } => versions.as_ref(),
+            Self::Takeover(effect) => effect.versions.as_ref(),
+            _ => None,
+        }
+    }
+
     /// The name of the table that differs, if one does.
     pub fn table(&self) -> Option<&str> {
         match self {

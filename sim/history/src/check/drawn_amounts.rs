@@ -8,6 +8,7 @@ use super::outcome::{Halt, Outcome};
 use super::references::{References, Seed};
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
+use crate::changes::RowVersions;
 use crate::rules::rows::amounts;
 
 const RULE: DefaultRule = DefaultRule::SameData;
@@ -36,8 +37,14 @@ fn compare(look: &Look<'_>, references: &dyn References) -> Option<Vec<Anomaly>>
         {
             let (reference, compared) = own_seed.behind(&violation);
             let reference = Arc::clone(reference);
-            let evidence =
-                Evidence::Rows { violation: violation.into(), reference, compared, stopped: None };
+            let versions = RowVersions::of(run, &violation.table);
+            let evidence = Evidence::Rows {
+                violation: violation.into(),
+                reference,
+                compared,
+                stopped: None,
+                versions,
+            };
             anomalies.push(Anomaly::new(RULE, evidence, None));
         }
     }

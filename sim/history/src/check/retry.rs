@@ -26,6 +26,7 @@ use super::rule::DefaultRule;
 use super::{effects, lost_work, rows};
 use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
+use crate::changes::RowVersions;
 use crate::history::History;
 use crate::operation::Operation;
 use crate::outside;
@@ -386,6 +387,7 @@ impl Comparison<'_> {
         let violation =
             RowViolation { breach, table, write: None, is_against_least: true, doubt: None };
         let evidence = Evidence::Rows {
+            versions: RowVersions::of(self.run, &violation.table),
             violation: violation.into(),
             reference: Arc::clone(self.least),
             compared: Compared::WithoutFailedRequests,

@@ -16,6 +16,7 @@ use super::row_references::RowReferences;
 use super::rule::DefaultRule;
 use crate::alignment::Alignment;
 use crate::baseline::Baseline;
+use crate::changes::RowVersions;
 use crate::history::History;
 use crate::operation::HostKind;
 use crate::rows::{RowWrite, TableDifference, TableId, layout};
@@ -464,7 +465,9 @@ impl Comparison<'_> {
         let may_be_mended = excuse.is_none() || !matches!(violation.breach, RowBreach::Repeated);
         let notices = self.notices(&violation.table, reference);
         let reference = Arc::clone(reference);
-        let evidence = Evidence::Rows { violation: violation.into(), reference, compared, stopped };
+        let versions = RowVersions::of(run, &violation.table);
+        let evidence =
+            Evidence::Rows { violation: violation.into(), reference, compared, stopped, versions };
         Anomaly { may_be_mended, ..Anomaly::new(rule, evidence, excuse) }.with_notices(notices)
     }
 

@@ -16,6 +16,7 @@ use super::retry;
 use super::rule::DefaultRule;
 use super::state_references::StateReferences;
 use crate::baseline::Baseline;
+use crate::changes::RowVersions;
 use crate::history::History;
 use crate::rules::missing::Judge;
 use crate::rules::rows::uncovered::{self, Doubled};
@@ -253,6 +254,7 @@ fn offset_row(
     }
     let excuse = (!look.settings.is_exact(place)).then_some(Excuse::Guess(Doubt::Rows));
     let evidence = Evidence::Rows {
+        versions: RowVersions::of(run, &violation.table),
         violation: violation.into(),
         reference: Arc::clone(reference),
         compared: if is_against_experiment {

@@ -96,7 +96,7 @@ pub(crate) fn with_statement<'a>(
     run: &'a History,
     model: &'a RowWrite,
 ) -> impl Iterator<Item = &'a RowWrite> {
-    run.row_writes.iter().filter(|write| write.shape == model.shape && write.label == model.label)
+    run.row_writes.iter().filter(|write| write.is_same_part_as(model))
 }
 
 /// The update of a file shows only the columns that have changed. Returns whether the run has made one as often as the

@@ -1,6 +1,5 @@
 //! A table, as it was read from a database.
 
-use std::ops::Deref;
 use std::sync::Arc;
 
 use holdover_standin::words;
@@ -122,33 +121,6 @@ impl Table {
             let mut is_kept = selection.iter();
             row.retain(|_| is_kept.next() == Some(&true));
         }
-    }
-}
-
-/// The tables of one reading, which several histories may share.
-#[derive(Clone, Default, Debug)]
-pub struct Tables(Arc<[Table]>);
-
-impl FromIterator<Table> for Tables {
-    fn from_iter<I: IntoIterator<Item = Table>>(tables: I) -> Self {
-        Self(tables.into_iter().collect())
-    }
-}
-
-impl Deref for Tables {
-    type Target = [Table];
-
-    fn deref(&self) -> &[Table] {
-        &self.0
-    }
-}
-
-impl<'a> IntoIterator for &'a Tables {
-    type Item = &'a Table;
-    type IntoIter = std::slice::Iter<'a, Table>;
-
-    fn into_iter(self) -> Self::IntoIter {
-        self.0.iter()
     }
 }
 

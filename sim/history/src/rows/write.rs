@@ -1,5 +1,5 @@
-//! The committed writes to tables. Those to a server are its statements, and those to a file are the differences
-//! between its versions.
+//! The committed writes to tables. Those to a server are its statements, as its [stream](crate::changes) corrects them,
+//! and those to a file are the differences between its versions.
 
 use std::sync::Arc;
 
@@ -7,8 +7,9 @@ use holdover_standin::words;
 use holdover_wire::{Access, Cell, Cells, Change};
 
 use super::table::{Column, Extent, Row, Table, bare_name, date_of, names_table};
+use crate::changes::change::{Author, StoreChange, Values};
 use crate::operation::{Host, Operation};
-use crate::text::{Words, is_name, surplus, words_of};
+use crate::text::{Words, group, is_name, surplus, words_of};
 
 /// A write that has changed rows.
 #[derive(Clone, Debug)]
@@ -34,12 +35,53 @@ pub struct RowWrite {
     /// For a write to a file: the row's key or else its old values as conditions, and the whole new row.
     pub(crate) cells: Option<Cells>,
     /// For a write to a file: the columns whose times it has changed, which its access omits.
-    changed_times: Vec<String>,
+    pub(crate) changed_times: Vec<String>,
     /// The writer's thread, if that is known.
     pub(crate) thread: Option<u64>,
+    /// What its store says that it has written, even with equal values. Empty if only its text is known.
+    pub(crate) changes: Vec<Arc<StoreChange>>,
+    /// Whether the previous write has the same statement, and another table.
+    pub(crate) is_secondary: bool,
 }
 
 impl RowWrite {
+    /// The write that the text of a statement suggests.
+    pub(crate) fn of_statement(index: usize, call: &Operation) -> Option<Self> {
+        let (request, access) = call.request.as_ref().zip(call.access.as_ref())?;
+        // Only the first execution of a prepared statement has its text.
+        let syntax: Words = words::tokens(&request.shape).map(str::to_lowercase).collect();
+        let mut names = words_of(&call.sent);
+        names.retain(|word| is_name(word) && !syntax.contains(&word.to_lowercase()));
+        Some(Self {
+            writer: call.host.clone(),
+            store: Arc::clone(&access.store),
+            table: access.collection.clone(),
+            call: Some(index),
+            label: request.text.clone(),
+            at_ns: call.at_ns,
+            access: Arc::clone(access),
+            shape: request.shape.clone(),
+            names,
+            cells: None,
+            changed_times: Vec::new(),
+            thread: call.thread,
+            changes: Vec::new(),
+            is_secondary: false,
+        })
+    }
+
+    /// Whether both have one statement and, as far as their stores say, one table.
+    pub(crate) fn is_same_part_as(&self, model: &Self) -> bool {
+        if self.shape != model.shape || self.label != model.label {
+            return false;
+        }
+        match (self.changes.is_empty(), model.changes.is_empty()) {
+            (false, false) => self.table.rsplit('.').next() == model.table.rsplit('.').next(),
+            (false, true) => !self.is_secondary,
+            (true, _) => true,
+        }
+    }
+
     /// Whether it may set this column of an existing row.
     pub(crate) fn assigns(&self, column: &str) -> bool {
         self.access.fields.iter().any(|field| field.eq_ignore_ascii_case(column))
@@ -90,32 +132,10 @@ pub(crate) fn statements(
     operations: &[Operation],
     is_committed: impl Fn(usize) -> bool,
 ) -> Vec<RowWrite> {
-    let mut writes = Vec::new();
-    for (index, call) in operations.iter().enumerate() {
-        let (Some(request), Some(access)) = (&call.request, &call.access) else { continue };
-        if !call.is_write() || call.is_idle || !is_committed(index) {
-            continue;
-        }
-        // Only the first execution of a prepared statement has its text.
-        let syntax: Words = words::tokens(&request.shape).map(str::to_lowercase).collect();
-        let mut names = words_of(&call.sent);
-        names.retain(|word| is_name(word) && !syntax.contains(&word.to_lowercase()));
-        writes.push(RowWrite {
-            writer: call.host.clone(),
-            store: Arc::clone(&access.store),
-            table: access.collection.clone(),
-            call: Some(index),
-            label: request.text.clone(),
-            at_ns: call.at_ns,
-            access: Arc::clone(access),
-            shape: request.shape.clone(),
-            names,
-            cells: None,
-            changed_times: Vec::new(),
-            thread: call.thread,
-        });
-    }
-    writes
+    let calls = operations.iter().enumerate();
+    let writes =
+        calls.filter(|(index, call)| call.is_write() && !call.is_idle && is_committed(*index));
+    writes.filter_map(|(index, call)| RowWrite::of_statement(index, call)).collect()
 }
 
 /// The writes that turn one version of a host's file into the next.
@@ -130,85 +150,88 @@ pub fn changes(
     for table in after.iter().filter(|table| table.extent == Extent::Whole) {
         let earlier = before.iter().find(|earlier| earlier.path == table.path);
         let earlier = earlier.map_or(&[][..], |earlier| &earlier.rows);
-        if earlier == table.rows {
-            continue;
-        }
-        let mut removed = surplus(earlier, &table.rows, |row| *row);
-        let mut add = |verb: &str,
-                       change,
-                       fields: Vec<String>,
-                       values: Vec<&String>,
-                       cells,
-                       changed_times| {
-            let access = Access {
-                store: Arc::clone(&table.role),
-                collection: table.path.clone(),
-                change,
-                fields,
-                mentions: Words::new(),
-            };
-            let tokens = values.into_iter().flat_map(|value| words::tokens(value));
-            found.push(RowWrite {
-                writer: writer.clone(),
-                store: Arc::clone(&table.role),
-                table: table.path.clone(),
-                call: None,
-                label: format!("{verb} {}", table.name),
-                at_ns,
-                shape: access.fields.join(", "),
-                access: access.into(),
-                names: tokens.filter(|word| is_name(word)).map(String::from).collect(),
-                cells: Some(cells),
-                changed_times,
-                thread,
+        let write = |old, new| file_write(Commit { writer, thread, at_ns }, table, old, new);
+        let mut removed =
+            group(surplus(earlier, &table.rows, |row| *row).into_iter().rev(), |row| {
+                key_of(table, row)
             });
-        };
         for row in surplus(&table.rows, earlier, |row| *row) {
-            if let Some(place) = removed.iter().position(|old| has_same_key(table, old, row)) {
-                let cells = row_cells(table, Some(removed[place]), Some(row));
-                let values = table.columns.iter().zip(row).zip(removed.remove(place));
-                let changed = values.filter(|((_, new), old)| new != old);
-                // Whether a time changes depends on the timing.
-                let (times, changed): (Vec<_>, Vec<_>) = changed.partition(|((column, new), _)| {
-                    column.is_time || new.as_deref().and_then(date_of).is_some()
-                });
-                let times = times.iter().map(|((column, _), _)| column.name.clone()).collect();
-                let (columns, values): (Vec<_>, Vec<_>) = changed
-                    .into_iter()
-                    .map(|((column, new), _)| (column.name.clone(), new))
-                    .unzip();
-                add(
-                    "UPDATE",
-                    Change::Set,
-                    columns,
-                    values.into_iter().flatten().collect(),
-                    cells,
-                    times,
-                );
-            } else {
-                let cells = row_cells(table, None, Some(row));
-                add(
-                    "INSERT",
-                    Change::Add,
-                    Vec::new(),
-                    row.iter().flatten().collect(),
-                    cells,
-                    Vec::new(),
-                );
-            }
+            let old = removed.get_mut(&key_of(table, row)).and_then(Vec::pop);
+            found.push(write(old, Some(row)));
         }
-        for row in removed {
-            add(
-                "DELETE",
-                Change::Delete,
-                Vec::new(),
-                Vec::new(),
-                row_cells(table, Some(row), None),
-                Vec::new(),
-            );
-        }
+        found.extend(removed.into_values().flatten().map(|row| write(Some(row), None)));
     }
     found
+}
+
+/// A commit to a file.
+#[derive(Clone, Copy)]
+struct Commit<'a> {
+    writer: &'a Host,
+    thread: Option<u64>,
+    at_ns: u64,
+}
+
+fn file_write(commit: Commit<'_>, table: &Table, old: Option<&Row>, new: Option<&Row>) -> RowWrite {
+    let (verb, change) = match (old, new) {
+        (None, _) => ("INSERT", Change::Add),
+        (_, None) => ("DELETE", Change::Delete),
+        _ => ("UPDATE", Change::Set),
+    };
+    let (mut fields, mut changed_times, mut names) = (Vec::new(), Vec::new(), Words::new());
+    for (place, (column, value)) in table.columns.iter().zip(new.into_iter().flatten()).enumerate()
+    {
+        if let Some(old) = old {
+            if old.get(place) == Some(value) {
+                continue;
+            }
+            // Whether a time changes depends on the timing.
+            if column.is_time || value.as_deref().and_then(date_of).is_some() {
+                changed_times.push(column.name.clone());
+                continue;
+            }
+            fields.push(column.name.clone());
+        }
+        let tokens = value.iter().flat_map(|value| words::tokens(value));
+        names.extend(tokens.filter(|word| is_name(word)).map(String::from));
+    }
+    let label = format!("{verb} {}", table.name);
+    let values = |row: &Row| -> Values {
+        table.columns.iter().map(|column| column.name.clone()).zip(row.iter().cloned()).collect()
+    };
+    let logged = StoreChange {
+        store: Arc::clone(&table.role),
+        collection: table.path.as_str().into(),
+        key: new.or(old).map_or_default(|row| key_of(table, row)),
+        before: old.map(values),
+        after: new.map(values),
+        at_ns: commit.at_ns,
+        by: Some(Author {
+            host: commit.writer.clone(),
+            label: label.clone(),
+            call: None,
+            request: None,
+        }),
+    };
+    let store = Arc::clone(&table.role);
+    let access =
+        Access { store, collection: table.path.clone(), change, fields, mentions: Words::new() };
+    RowWrite {
+        writer: commit.writer.clone(),
+        store: Arc::clone(&table.role),
+        table: table.path.clone(),
+        call: None,
+        label,
+        at_ns: commit.at_ns,
+        shape: access.fields.join(", "),
+        access: access.into(),
+        names,
+        cells: Some(row_cells(table, old, new)),
+        changed_times,
+        thread: commit.thread,
+        changes: vec![logged.into()],
+        is_secondary: false,
+    }
 }
 
 fn row_cells(table: &Table, old: Option<&Row>, new: Option<&Row>) -> Cells {
@@ -229,7 +252,7 @@ fn row_cells(table: &Table, old: Option<&Row>, new: Option<&Row>) -> Cells {
 }
 
 /// In a table without a key, any row may be a version of any other.
-fn has_same_key(table: &Table, old: &Row, new: &Row) -> bool {
-    let mut values = table.columns.iter().zip(old.iter().zip(new));
-    values.all(|(column, (old, new))| !column.is_key || old == new)
+fn key_of(table: &Table, row: &Row) -> Values {
+    let keys = table.columns.iter().zip(row).filter(|(column, _)| column.is_key);
+    keys.map(|(column, value)| (column.name.clone(), value.clone())).collect()
 }

@@ -128,11 +128,7 @@ impl Tally {
         is_wanted: impl Fn(&RowWrite) -> bool,
     ) -> Self {
         let acts = sides.map(|history| {
-            let has_write = |act: &usize| {
-                history.acts()[*act]
-                    .row_write
-                    .is_some_and(|write| is_wanted(&history.row_writes[write]))
-            };
+            let has_write = |act: &usize| history.writes_of_act(*act).iter().any(&is_wanted);
             (0..history.acts().len()).filter(has_write).collect()
         });
         Self::of(sides, acts, baseline)

@@ -68,7 +68,7 @@ impl OldAttempt<'_> {
             open.iter().filter(|change| change.is_of_key()).map(|one| one.call.index).collect();
         let mut bursts = Vec::<Period>::new();
         let mut deadline_ns = u64::MAX;
-        for late in self.writes() {
+        for late in self.unlogged_writes() {
             let call = self.run.call(late.index);
             if !call.peer.as_ref().is_some_and(|peer| roles.contains(&*peer.role)) {
                 continue;

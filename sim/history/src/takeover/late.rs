@@ -7,6 +7,7 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use holdover_wire::redis::{self, KeyAccess};
 use holdover_wire::{Access, Change, ResponseClass};
@@ -16,6 +17,7 @@ use super::control::Control;
 use super::jobs::Jobs;
 use super::snapshot::{Collection, CollectionKind, Item, Snapshot, outer_field};
 use super::succession::{Rivals, Succession};
+use crate::changes::StoreChange;
 use crate::comparison::hide_replicas;
 use crate::history::History;
 use crate::operation::{Operation, Store};
@@ -43,6 +45,8 @@ pub(super) struct LateChange {
     pub(super) after: Option<Item>,
     pub(super) call: LateCall,
     pub(super) evidence: Evidence,
+    /// The last of its changes, if the store has reported them.
+    pub(super) logged: Option<Arc<StoreChange>>,
 }
 
 /// How well a change is tied to the old attempt.
@@ -161,12 +165,17 @@ impl<'a> OldAttempt<'a> {
     pub(super) fn whole(&self) -> Period {
         let settled_ns = self.calls.iter().map(|late| self.settled_ns(late.index));
         let end_ns = settled_ns.max().unwrap_or(0).max(self.resumed_ns);
-        Period { writes: self.writes().collect(), start_ns: self.resumed_ns, end_ns }
+        Period { writes: self.unlogged_writes().collect(), start_ns: self.resumed_ns, end_ns }
     }
 
     /// The calls that may have changed their own peer, as opposed to a store behind it.
     pub(super) fn writes(&self) -> impl Iterator<Item = LateCall> {
         self.calls.iter().copied().filter(|late| may_write(self.run.call(late.index)))
+    }
+
+    /// Those to a peer that does not report its changes.
+    pub(super) fn unlogged_writes(&self) -> impl Iterator<Item = LateCall> {
+        self.writes().filter(|late| !self.run.history.logs_every_row_of(late.index))
     }
 
     /// The items that it has changed between the runs that end as a period starts and ends. Only the worker stands still
@@ -265,6 +274,7 @@ impl<'a> OldAttempt<'a> {
                     after: new.cloned(),
                     call,
                     evidence: Evidence::Exclusive,
+                    logged: None,
                 };
                 let evidence_beside = |calls: &[usize]| {
                     let rivals = calls.iter().filter_map(|call| Some((likeness(*call)?, *call)));

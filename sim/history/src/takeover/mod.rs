@@ -8,7 +8,7 @@
 //! | Before which steps can a worker stall? | [`jobs`] |
 //! | Has another attempt claimed the same work, and where can it be held? | [`succession`], and [`listed`] if a poll lists several jobs |
 //! | Does a late call ask for a new lease, or end the old job? | [`lease_request`] |
-//! | What has the old attempt changed? | [`late`], from two [`snapshot`]s, and [`bursts`] with their [`control`]s if other calls write there too |
+//! | What has the old attempt changed? | [`logged`] if the store says so. Otherwise [`late`], from two [`snapshot`]s, and [`bursts`] with their [`control`]s if other calls write there too |
 //! | Does that change the result? | [`result`], from a run in which it never resumes |
 //!
 //! [`verdict`] asks the last two. The harness makes the runs.
@@ -20,6 +20,7 @@ mod jobs;
 mod late;
 mod lease_request;
 mod listed;
+mod logged;
 mod result;
 mod snapshot;
 mod succession;

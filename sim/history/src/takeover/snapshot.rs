@@ -10,7 +10,7 @@ use holdover_standin::{Change, Fate};
 
 use crate::comparison::mask_times;
 use crate::history::History;
-use crate::rows::{Column, Table};
+use crate::rows::{Column, Row, Table};
 use crate::state::leaves::{add_value, pattern};
 use crate::state::{Omission, PRESENCE, Source};
 
@@ -106,29 +106,34 @@ impl Snapshot {
         Item::from([(PRESENCE.into(), Vec::from_iter(self.value("exists")))])
     }
 
+    /// A row with its key.
+    pub(super) fn item_of(&self, table: &Table, row: &Row) -> (String, Item) {
+        let has_key = table.columns.iter().any(|column| column.is_key);
+        let mut item = self.new_item();
+        let mut key = Vec::new();
+        for (column, text) in table.columns.iter().zip(row) {
+            let Some(text) = text else { continue };
+            let mut leaves = Vec::new();
+            add_value(&column.name, text.as_bytes(), &mut leaves);
+            for leaf in leaves {
+                let Some(mut value) = self.value(&leaf.value) else { continue };
+                if column.is_time {
+                    value.timeless = "*".into();
+                }
+                item.entry(leaf.path).or_default().push(value);
+            }
+            if column.is_key || !has_key {
+                key.push(text.as_str());
+            }
+        }
+        (key.join(", "), item)
+    }
+
     fn add_table(&mut self, table: &Table) {
         let mut items = Items { columns: table.columns.clone(), ..Items::default() };
-        let has_key = table.columns.iter().any(|column| column.is_key);
         for row in &table.rows {
-            let mut item = self.new_item();
-            let mut key = Vec::new();
-            for (column, text) in table.columns.iter().zip(row) {
-                let Some(text) = text else { continue };
-                let mut leaves = Vec::new();
-                add_value(&column.name, text.as_bytes(), &mut leaves);
-                for leaf in leaves {
-                    let Some(mut value) = self.value(&leaf.value) else { continue };
-                    if column.is_time {
-                        value.timeless = "*".into();
-                    }
-                    item.entry(leaf.path).or_default().push(value);
-                }
-                if column.is_key || !has_key {
-                    key.push(text.as_str());
-                }
-            }
+            let (mut key, item) = self.item_of(table, row);
             // Only a table without a key has equal rows.
-            let mut key = key.join(", ");
             while items.all.contains_key(&key) {
                 key.push(' ');
             }

@@ -16,8 +16,9 @@ use holdover_wire::ResponseClass;
 use super::jobs::Jobs;
 use super::late::{Evidence, LateCall, LateChange, OldAttempt, assigns, is_opaque, may_write};
 use super::result::{Comparison, Difference, Weight, Worker};
-use super::snapshot::{Collection, CollectionKind, Item, Snapshot, Value};
+use super::snapshot::{Collection, CollectionKind, Item, Snapshot, Value, outer_field};
 use super::succession::{Rivals, Succession};
+use crate::changes::RowVersions;
 use crate::check::NotJudged;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
@@ -92,6 +93,8 @@ pub struct StaleEffect {
     /// `None` if the data of its destination is not read.
     pub collection: Option<Collection>,
     pub changes: Vec<FieldChange>,
+    /// Those of the changed row, if its store has reported them.
+    pub versions: Option<RowVersions>,
     /// Whether only a guess could make it bookkeeping.
     pub is_doubtful: bool,
 }
@@ -214,9 +217,19 @@ impl Judge<'_> {
         Snapshot::of(history, self.scenes.now_s)
     }
 
-    /// The scene after the hold also has the worker's next jobs, so only a lack of changes is taken from it.
     fn changes(&self) -> Result<Vec<LateChange>, NotJudged> {
-        let peers = self.old.writes().filter_map(|late| self.call(late.index).peer.as_ref());
+        let mut changes = self.old.logged_changes(&self.scenes.before, &self.before);
+        changes.extend(self.inferred_changes()?);
+        changes.sort_by(|one, other| {
+            (&one.collection, &one.key).cmp(&(&other.collection, &other.key))
+        });
+        Ok(changes)
+    }
+
+    /// The scene after the hold also has the worker's next jobs, so only a lack of changes is taken from it.
+    fn inferred_changes(&self) -> Result<Vec<LateChange>, NotJudged> {
+        let peers =
+            self.old.unlogged_writes().filter_map(|late| self.call(late.index).peer.as_ref());
         let roles: BTreeSet<_> = peers.map(|peer| &peer.role).collect();
         let whole = self.old.whole();
         let after = self.snapshot(&self.scenes.after);
@@ -468,6 +481,7 @@ impl Judge<'_> {
         Ok(late.map(|late| StaleEffect {
             collection: Some(worst.collection.clone()),
             changes: shown.collect(),
+            versions: cause(worst).and_then(|change| self.versions(change)),
             is_doubtful: worst.weight == Weight::Doubtful,
             ..self.effect(StaleBreach::Result, late.root)
         }))
@@ -617,8 +631,14 @@ impl Judge<'_> {
             usual_write: steps.clone().find(is_same).or_else(|| steps.find(is_alike)),
             collection: None,
             changes: Vec::new(),
+            versions: None,
             is_doubtful: false,
         }
+    }
+
+    fn versions(&self, change: &LateChange) -> Option<RowVersions> {
+        let columns = change.fields().into_iter().map(|field| outer_field(field).to_owned());
+        RowVersions::around(&self.scenes.end, change.logged.as_ref()?, columns.collect())
     }
 
     fn of_change(&self, breach: StaleBreach, change: &LateChange) -> StaleEffect {
@@ -633,6 +653,7 @@ impl Judge<'_> {
         StaleEffect {
             collection: Some(change.collection.clone()),
             changes: fields.collect(),
+            versions: self.versions(change),
             ..self.effect(breach, change.call.root)
         }
     }

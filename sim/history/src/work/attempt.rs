@@ -26,12 +26,16 @@ impl<'a> Attempt<'a> {
         let own = act_of(history, write);
         let request = works.handled[own];
         let members = works.attempt(own, acts);
-        let others = members.iter().filter(|act| **act != own);
-        let mut places: Vec<_> = others.filter_map(|act| acts[*act].row_write).collect();
-        places.sort_unstable();
-        let mut earlier: Vec<_> = places.iter().map(|place| &history.row_writes[*place]).collect();
-        let later =
-            earlier.split_off(places.partition_point(|place| Some(*place) < acts[own].row_write));
+        let mut acts_in_order: Vec<_> = members.iter().copied().chain([own]).collect();
+        acts_in_order.sort_unstable_by_key(|act| (acts[*act].row_write, *act));
+        acts_in_order.dedup();
+        let mut writes = acts_in_order.iter().flat_map(|act| history.writes_of_act(*act));
+        let is_other = |other: &&RowWrite| {
+            !std::ptr::eq(*other, write)
+                && (write.call.is_none() || other.call != write.call || other.table != write.table)
+        };
+        let earlier = writes.by_ref().take_while(is_other).collect();
+        let later = writes.collect();
         let writes_to = |kind: HostKind| {
             members.iter().filter_map(|act| history.operations.get(*act)).any(|call| {
                 call.kind == Kind::Call

@@ -86,7 +86,9 @@ impl<'a> Facts<'a> {
                     let entry = all.indices.entry(table);
                     let rows =
                         entry.or_insert_with(|| TableIndex::new(table, &tables[table], row_writes));
-                    facts.rows = rows.touched(cells, access.change);
+                    let logged = write.map_or_default(|write| rows.changed(&write.changes));
+                    facts.rows =
+                        if logged.is_empty() { rows.touched(cells, access.change) } else { logged };
                 }
             } else if let Some(step) = step {
                 facts.ids =

@@ -15,7 +15,7 @@ pub(crate) struct Act {
     pub(crate) at_ns: u64,
     /// Equal for the acts of one run that differ only in their values and replicas.
     pub(crate) site: usize,
-    /// Its index among the writes to tables, if it is one.
+    /// The index of its first write to a table, if it has one.
     pub(crate) row_write: Option<usize>,
     /// The requests that its host had received and not answered. If its thread has answered some, only those.
     pub(crate) handlers: Vec<usize>,
@@ -41,7 +41,7 @@ pub(crate) fn acts(
     let mut file_sites = BTreeMap::new();
     for (index, write) in row_writes.iter().enumerate() {
         if let Some(call) = write.call {
-            acts[call].row_write = Some(index);
+            acts[call].row_write.get_or_insert(index);
         } else {
             let name = (&write.writer.role, &write.label, &write.shape);
             let site = *file_sites.entry(name).or_insert(acts.len());

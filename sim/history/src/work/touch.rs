@@ -1,13 +1,16 @@
 //! The rows that a statement has touched.
 //!
-//! A value of the key names its row, even if that is deleted later. Otherwise the statement's values are looked up in
+//! The store's own changes name them. For a read, a table without a key and a server without a stream, a value of the key
+//! names its row, even if that is deleted later. Otherwise the statement's values are looked up in
 //! the rows at the end, in the columns that no write updates. The rows that have the most of them are the touched ones.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use holdover_wire::{Cell, Cells, Change};
 
 use super::ids::{self, ID_CHARS_MIN};
+use crate::changes::change::StoreChange;
 use crate::rows::table::{Column, Row, Table};
 use crate::rows::write::RowWrite;
 use crate::text::Words;
@@ -62,6 +65,17 @@ impl<'a> TableIndex<'a> {
         }
         let rows = table.rows.iter().map(|row| (RowId::of(index, table, row), row)).collect();
         Self { index, table, places, rows }
+    }
+
+    /// The rows of some changes to this table. Empty if it has no key.
+    pub(super) fn changed(&self, changes: &[Arc<StoreChange>]) -> BTreeSet<RowId> {
+        let row = |change: &Arc<StoreChange>| {
+            let keys = self.table.columns.iter().filter(|column| column.is_key);
+            let key: Row =
+                keys.map(|column| change.key.get(&column.name).cloned()).collect::<Option<_>>()?;
+            (!key.is_empty()).then_some(RowId { table: self.index, key })
+        };
+        changes.iter().filter_map(row).collect()
     }
 
     /// The rows that a statement has returned or, if there are none, those that it has written. Empty if they are not known.

@@ -4,6 +4,7 @@
 //! therefore reproducible, nothing runs as root, and a script is as contained as any other program.
 
 mod job;
+mod last_step;
 mod preparation;
 mod setup;
 

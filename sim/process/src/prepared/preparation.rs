@@ -79,6 +79,7 @@ impl Preparation {
     /// Adds a server.
     pub fn host(mut self, name: &str, mut program: Program) -> Self {
         program.arguments.retain(|argument| !program.arguments_of_runs.contains(argument));
+        program.last_step = None;
         self.members.push(Member { name: name.into(), program, is_client: false });
         self
     }

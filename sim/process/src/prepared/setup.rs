@@ -30,6 +30,14 @@ pub(crate) fn fill_volumes(
     host: &str,
     start_unix_ns: u64,
 ) -> Result<Program, String> {
+    let mut program = with_users_data(program, host, start_unix_ns)?;
+    if let Some(step) = program.last_step.take() {
+        step.apply(&mut program, start_unix_ns)?;
+    }
+    Ok(program)
+}
+
+fn with_users_data(program: &Program, host: &str, start_unix_ns: u64) -> Result<Program, String> {
     let loaded = program.clone().load_image(Path::new("."))?;
     let mut program = loaded.expanded(host).map_err(|error| error.message)?;
     let has_entrypoint = program.apply_image()?;

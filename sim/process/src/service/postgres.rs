@@ -1,14 +1,14 @@
 //! The PostgreSQL preset.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use holdover_engine::world::guest::PresetKind;
+use holdover_engine::world::guest::{CHANGE_SLOT, PresetKind};
 
 use super::error::ServiceError;
 use super::options::{Init, Options, beside, shell};
 use super::recipe::Recipe;
-use crate::program::Program;
+use crate::program::{LastStep, Program};
 
 const DATA: &str = "/pgdata";
 
@@ -29,6 +29,9 @@ const SETTINGS: &[(&str, &str)] = &[
     ("max_parallel_workers_per_gather", "0"),
 ];
 
+/// With fewer replication slots, those of holdover could leave the application without one.
+const SLOTS_MIN: u32 = 10;
+
 /// Each run copies the current WAL segment, so segments have the smallest size.
 const CREATE: &str = r#"
 "$1" -D "$DATA" -U postgres -A trust -E UTF8 --no-locale --no-sync --wal-segsize=1 >/dev/null
@@ -44,6 +47,29 @@ for script in *; do [ ! -f "$script" ] || "$psql" -Xq -h /run -U postgres -v ON_
 kill -INT $!
 wait $!
 "#;
+
+/// Makes the slot from which holdover reads a run's changes. Without it, the report says that there is no log.
+///
+/// With `$WHOLE_ROWS`, the log also has the old version of each row. The user's event triggers must not notice that.
+const START_LOG: &str = r#"
+psql=$1; shift
+"$@" -D "$DATA" -p 5432 -k /run -c log_min_messages=fatal -c synchronous_standby_names= &
+until grep -qs '^ready' "$DATA/postmaster.pid"; do kill -0 $! 2>/dev/null; sleep 0.02; done
+export PGOPTIONS='-c session_replication_role=replica -c default_transaction_read_only=off'
+run() { "$psql" -XqAt -h /run -U postgres "$@"; }
+[ -z "$WHOLE_ROWS" ] || run -c 'SELECT datname FROM pg_database WHERE datallowconn' | while IFS= read -r name; do
+    echo "$WHOLE_ROWS" | PGDATABASE=$name run >/dev/null || true
+done
+run -c "SELECT pg_create_logical_replication_slot('$SLOT', 'test_decoding')" >/dev/null || true
+kill -INT $!
+wait $!
+"#;
+
+/// The subscribers of a published table would see the difference.
+const WHOLE_ROWS: &str = "SELECT format('ALTER TABLE ONLY %I.%I REPLICA IDENTITY FULL', nspname, relname) \
+    FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND relpersistence = 'p' \
+    AND relreplident = 'd' AND nspname NOT IN ('pg_catalog', 'information_schema') \
+    AND NOT EXISTS (SELECT FROM pg_publication) \\gexec";
 
 /// A crash during startup can leave an empty lock file, which the server refuses to replace.
 const START: &str =
@@ -154,12 +180,35 @@ impl Postgres {
             .env("PGDATA", DATA)
             // Fast shutdown, as in the official image. SIGTERM would wait for every client.
             .stop_signal(libc::SIGINT);
-        let program = self.0.mark(program, PresetKind::Postgres);
+        let program = self.0.mark(self.with_log(program, server)?, PresetKind::Postgres);
         Ok(if self.logs_readiness() {
             program.ready_on_line("database system is ready to accept connections")
         } else {
             program.ready_on_command("/bin/sh", ["-c", PROBE])
         })
+    }
+
+    /// Makes the server log its changes, unless the user's settings leave no room for that.
+    fn with_log(&self, program: Program, server: &Path) -> Result<Program, ServiceError> {
+        const LEVEL: &str = "-cwal_level=logical";
+        let own_level = self.0.setting("wal_level");
+        let has_few_slots =
+            |count: String| !count.parse().is_ok_and(|count: u32| count >= SLOTS_MIN);
+        if own_level.as_ref().is_some_and(|level| level != "logical")
+            || self.0.setting("max_replication_slots").is_some_and(has_few_slots)
+        {
+            return Ok(program);
+        }
+        let settings =
+            self.0.settings_over(SETTINGS).map(|(name, value)| format!("-c{name}={value}"));
+        let step = self.0.server_shell(START_LOG).arg(beside(server, "psql")?).arg(server);
+        // An application that asks for this level reads the changes too, and must get the usual ones.
+        let whole_rows = if own_level.is_some() { "" } else { WHOLE_ROWS };
+        let step =
+            step.args(settings).arg(LEVEL).env("SLOT", CHANGE_SLOT).env("WHOLE_ROWS", whole_rows);
+        let last_step = Some(LastStep { volume: DATA.into(), program: step.into() });
+        let program = if own_level.is_some() { program } else { program.arg_of_runs(LEVEL) };
+        Ok(Program { last_step, ..program })
     }
 
     /// The log is preferred to a probe, because it costs nothing.

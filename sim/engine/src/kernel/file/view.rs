@@ -10,6 +10,8 @@ use super::{Files, Inode, ROOT};
 pub struct DiskFiles<'a> {
     pub(crate) files: &'a Files,
     pub(crate) writers: &'a BTreeSet<(Inode, u64)>,
+    /// A file that the disk has just taken over from the real machine, with the content that it had before the run.
+    pub adopted: Option<&'a [u8]>,
 }
 
 impl<'a> DiskFiles<'a> {

@@ -5,7 +5,8 @@ use crate::world::World;
 use crate::world::engine::Core;
 
 impl World {
-    /// Calls `tap` with a host's name, the time and its files, when it has changed them and become idle.
+    /// Calls `tap` with a host's name, the time and its files, when it has changed them and become idle, and
+    /// when its disk has [adopted](DiskFiles::adopted) one.
     #[doc(hidden)]
     pub fn tap_disks(&mut self, tap: impl FnMut(&str, u64, &DiskFiles<'_>) + 'static) {
         self.core.borrow_mut().observers.taps.disks.push(Box::new(tap));
@@ -16,11 +17,19 @@ impl World {
     pub fn read_disk<T>(&self, host: &str, read: impl FnOnce(&DiskFiles<'_>) -> T) -> T {
         let core = self.core.borrow();
         let disk = &core.hosts[core.host_of(host)].disk;
-        read(&DiskFiles { files: &disk.files, writers: &disk.writers })
+        read(&DiskFiles { files: &disk.files, writers: &disk.writers, adopted: None })
     }
 }
 
 impl Core {
+    pub(in crate::world) fn report_adoption(&mut self, host: usize, path: &[u8]) {
+        let host = &self.hosts[host];
+        let (files, writers) = (&host.disk.files, &host.disk.writers);
+        for tap in &mut self.observers.taps.disks {
+            tap(&host.name, self.now_ns, &DiskFiles { files, writers, adopted: Some(path) });
+        }
+    }
+
     pub(in crate::world) fn report_disk(&mut self, host: usize) {
         let host = &mut self.hosts[host];
         let change_count = host.disk.files.change_count();
@@ -29,7 +38,8 @@ impl Core {
             host.disk.reported_changes = Some(change_count);
             let writers = &std::mem::take(&mut host.disk.writers);
             for tap in &mut self.observers.taps.disks {
-                tap(&host.name, self.now_ns, &DiskFiles { files: &host.disk.files, writers });
+                let disk = DiskFiles { files: &host.disk.files, writers, adopted: None };
+                tap(&host.name, self.now_ns, &disk);
             }
         }
     }

@@ -118,6 +118,10 @@ pub trait IntoGuest<Marker> {
 #[doc(hidden)]
 pub struct Upgradable;
 
+/// The replication slot in which the PostgreSQL preset keeps the changes of a run.
+#[doc(hidden)]
+pub const CHANGE_SLOT: &str = "holdover";
+
 /// Shown to watchers after each turn of a program that has more than one thread.
 #[derive(Debug)]
 #[doc(hidden)]

@@ -437,7 +437,11 @@ pub fn adopt(path: &[u8], what: Type, permissions: u32, content: &[u8]) -> Answe
             return Err(error(EIO));
         }
         let from = core.hosts[host].working_directory;
-        core.files(host).adopt((from, path), what, permissions, content)
+        core.files(host).adopt((from, path), what, permissions, content)?;
+        if !content.is_empty() {
+            core.report_adoption(host, path);
+        }
+        Ok(())
     })
 }
 

@@ -21,6 +21,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
+use holdover_history::changes::Stream;
 use holdover_history::rows::{RowWrite, Table, Tables, names_table};
 
 use crate::database::{Database, Engine};
@@ -61,7 +62,20 @@ fn store_of(engine: Engine) -> Rc<dyn Store> {
     }
 }
 
-type Read<'a> = Pin<Box<dyn Future<Output = Result<Vec<Table>, Unread>> + 'a>>;
+type Read<'a> = Pin<Box<dyn Future<Output = Result<Contents, Unread>> + 'a>>;
+
+/// What one host has stored.
+struct Contents {
+    tables: Vec<Table>,
+    /// A server's commits, or the reason why they were not read. `None` if its kind has no reader for them.
+    stream: Option<Result<Stream, String>>,
+}
+
+impl From<Vec<Table>> for Contents {
+    fn from(tables: Vec<Table>) -> Self {
+        Self { tables, stream: None }
+    }
+}
 
 /// The reason why a store's rows were not read.
 #[derive(Debug)]
@@ -107,7 +121,7 @@ impl Source {
 /// The result of reading one source.
 struct Found {
     source: Source,
-    tables: Result<Vec<Table>, Unread>,
+    tables: Result<Contents, Unread>,
 }
 
 /// The rows of a run at one moment.
@@ -195,6 +209,20 @@ impl Databases {
                 found.extend(owner.map(|database| self.source(database, &host).read_files()));
             }
         }
+        let mut streams = Vec::new();
+        for Found { source, tables } in &mut found {
+            match tables.as_mut().ok().and_then(|contents| contents.stream.take()) {
+                Some(Ok(stream)) => {
+                    let (host, read_ns) = (source.host.as_str().into(), reader.started_ns);
+                    streams.push(Stream { host, read_ns, ..stream });
+                }
+                Some(Err(reason)) => {
+                    let role = source.role().to_string();
+                    reading.facts.insert((role, String::new(), Fact::UnreadChanges { reason }));
+                }
+                None => {}
+            }
+        }
         let mut tables = Vec::new();
         let mut paths = Vec::new();
         for database in &self.all {
@@ -207,7 +235,7 @@ impl Databases {
             tables.extend(own.into_iter().flatten());
         }
         self.paths.replace(paths);
-        reading.tables = is_complete.then(|| tables.into_iter().collect());
+        reading.tables = is_complete.then(|| Tables::from_iter(tables).with_streams(streams));
         reading
     }
 
@@ -233,7 +261,7 @@ impl Reading {
         let mut has_failed = false;
         for Found { source, tables } in found {
             let reason = match tables {
-                Ok(tables) => {
+                Ok(Contents { tables, .. }) => {
                     own.extend(tables);
                     if source.has_replica.get() {
                         self.note_server(source, ServerState::Primary);

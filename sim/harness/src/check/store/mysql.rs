@@ -6,7 +6,7 @@ use holdover_history::stored_text;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
 use super::query::{Listed, listed_tables, malformed, without_reader};
-use super::{Read, Source, Store, Unread, password};
+use super::{Contents, Read, Source, Store, Unread, password};
 
 /// `CLIENT_LONG_PASSWORD`, `CLIENT_PROTOCOL_41` and `CLIENT_SECURE_CONNECTION`.
 const CAPABILITIES: u32 = 0x8201;
@@ -70,7 +70,7 @@ pub(super) struct MySql;
 
 impl Store for MySql {
     fn tables<'a>(&'a self, source: &'a Source) -> Read<'a> {
-        Box::pin(tables(source))
+        Box::pin(async { tables(source).await.map(Contents::from) })
     }
 }
 

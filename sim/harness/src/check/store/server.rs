@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::{Found, Source, Unread};
 use crate::time::{sleep, timeout};
 use crate::wire::ROW_READER;
-use crate::world::{RunEnd, World};
+use crate::world::{RunEnd, World, nanoseconds};
 
 /// A server that has just restarted may refuse connections for a while.
 const ATTEMPTS: u32 = 5;
@@ -22,13 +22,18 @@ pub(super) const READ_TIMEOUT: Duration =
 
 /// A read of the servers that is under way.
 pub(crate) struct Reader {
+    pub(super) started_ns: u64,
     count: usize,
     found: Rc<RefCell<Vec<Found>>>,
 }
 
 impl Reader {
     pub(super) fn start(world: &mut World, servers: Vec<Source>) -> Self {
-        let reader = Self { count: servers.len(), found: Rc::default() };
+        let reader = Self {
+            started_ns: nanoseconds(world.now()),
+            count: servers.len(),
+            found: Rc::default(),
+        };
         if !servers.is_empty() {
             let found = Rc::clone(&reader.found);
             let name = format!("{ROW_READER}{}", world.hosts().len());

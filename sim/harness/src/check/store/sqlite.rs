@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use holdover_history::rows::sqlite::{Follower, Update};
 use holdover_history::rows::{self, RowWrite, Table, sqlite};
 use holdover_history::{Host, HostKind};
 
-use super::{Read, Source, Store, Unread};
+use super::{Contents, Read, Source, Store, Unread};
 use crate::database::Database;
 use crate::fault::{DiskFault, Fault};
 use crate::wire::site_role;
@@ -21,7 +22,7 @@ pub(super) struct Sqlite {
 
 impl Store for Sqlite {
     fn tables<'a>(&'a self, source: &'a Source) -> Read<'a> {
-        Box::pin(async { self.files.borrow().tables(&source.host) })
+        Box::pin(async { self.files.borrow().tables(&source.host).map(Contents::from) })
     }
 
     fn watch(&self, world: &mut World, owners: Vec<Database>) {
@@ -56,17 +57,23 @@ impl Store for Sqlite {
 }
 
 /// The latest committed version of a SQLite file.
-#[derive(Default)]
 struct Version {
-    /// The bytes that were last seen of the database, its log and its journal.
-    bytes: [Vec<u8>; 3],
-    tables: Vec<Table>,
+    follower: Follower,
     /// The threads that have written to those files since.
     writers: BTreeSet<u64>,
     /// Whether the bytes are no valid database.
     is_damaged: bool,
     /// Whether its disk has lost power since, so that a change may be no write.
     has_lost_power: bool,
+}
+
+impl Version {
+    fn new(role: Arc<str>, path: &[u8]) -> Self {
+        let name =
+            String::from_utf8_lossy(path.rsplit(|byte| *byte == b'/').next().unwrap_or_default());
+        let follower = Follower::new(role, name.into());
+        Self { follower, writers: BTreeSet::new(), is_damaged: false, has_lost_power: false }
+    }
 }
 
 #[derive(Default)]
@@ -78,48 +85,49 @@ struct FileWatch {
 
 impl FileWatch {
     fn add(&mut self, database: &Database, host: &str, at_ns: u64, disk: &DiskFiles<'_>) {
+        let role = Arc::<str>::from(site_role(host));
         for path in disk.starting_with(sqlite::MAGIC) {
-            self.versions.entry((host.into(), path)).or_default();
+            let version = |(_, path): &(String, Vec<u8>)| Version::new(Arc::clone(&role), path);
+            self.versions.entry((host.into(), path)).or_insert_with_key(version);
         }
         for ((_, path), version) in self.versions.iter_mut().filter(|((owner, _), _)| owner == host)
         {
-            let has_lost_power = std::mem::take(&mut version.has_lost_power);
             let paths = ["", "-wal", "-journal"].map(|suffix| [path, suffix.as_bytes()].concat());
-            version.writers.extend(paths.iter().flat_map(|path| disk.writers(path)));
-            let bytes = paths.map(|path| disk.read(&path).unwrap_or_default());
-            let [main, log, journal] = bytes;
+            let [main, log, journal] =
+                paths.each_ref().map(|path| disk.read(path).unwrap_or_default());
             let files = sqlite::Files { main, log, journal };
-            if version.bytes == bytes || files.has_open_transaction() && !main.is_empty() {
+            if let Some(adopted) = disk.adopted {
+                // These rows were prepared before the run.
+                if paths.iter().any(|path| path == adopted) {
+                    version.follower.advance(files);
+                }
                 continue;
             }
-            version.bytes = bytes.map(Vec::from);
+            let has_lost_power = std::mem::take(&mut version.has_lost_power);
+            version.writers.extend(paths.iter().flat_map(|path| disk.writers(path)));
+            if files.has_open_transaction() && !main.is_empty() {
+                continue;
+            }
             // The commits of several threads in one instant cannot be told apart.
             let writers = std::mem::take(&mut version.writers);
             let thread = if writers.len() == 1 { writers.first().copied() } else { None };
-            let name = String::from_utf8_lossy(
-                path.rsplit(|byte| *byte == b'/').next().unwrap_or_default(),
-            );
-            let role = Arc::from(site_role(host));
-            let tables = if main.is_empty() {
-                Some(Vec::new())
-            } else {
-                sqlite::tables(&role, &name, files)
-            };
-            version.is_damaged = tables.is_none();
-            let Some(tables) = tables else { continue };
-            if !has_lost_power {
-                let writer = Host { name: host.into(), role, kind: HostKind::Server };
-                let changes =
-                    rows::changes(&writer, thread, &version.tables, &tables, at_ns).into_iter();
+            let update = version.follower.advance(files);
+            version.is_damaged = update.is_none();
+            if let Some(Update { before, after }) = update
+                && !has_lost_power
+            {
+                let writer =
+                    Host { name: host.into(), role: Arc::clone(&role), kind: HostKind::Server };
+                let changes = rows::changes(&writer, thread, &before, &after, at_ns).into_iter();
                 self.writes.extend(changes.filter(|write| !database.ignores_table(&write.table)));
             }
-            version.tables = tables;
         }
     }
 
     fn lose_power(&mut self, host: &str) {
         for (_, version) in self.versions.iter_mut().filter(|((owner, _), _)| owner == host) {
             version.has_lost_power = true;
+            version.follower.recheck_log();
         }
     }
 
@@ -129,7 +137,7 @@ impl FileWatch {
             if version.is_damaged {
                 return Err(Unread::Failed("a SQLite file is damaged, or is not in UTF-8".into()));
             }
-            tables.extend_from_slice(&version.tables);
+            tables.extend(version.follower.tables());
         }
         Ok(tables)
     }

@@ -20,7 +20,7 @@ pub(super) fn is_in_cell(table: &str, row: &RowDifference, column: &str) -> bool
     row.own.iter().chain(&row.usual).any(|fields| is_in_field(table, fields, column))
 }
 
-fn is_in_field(table: &str, fields: &[(Column, Option<String>)], name: &str) -> bool {
+pub(super) fn is_in_field(table: &str, fields: &[(Column, Option<String>)], name: &str) -> bool {
     let Some((column, Some(value))) = fields.iter().find(|(column, _)| column.name == name) else {
         return false;
     };

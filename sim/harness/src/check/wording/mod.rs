@@ -12,6 +12,7 @@ mod rows;
 pub(crate) mod state;
 mod stops;
 pub(crate) mod takeover;
+pub(crate) mod versions;
 mod writes;
 
 use holdover_events::text::one_line;

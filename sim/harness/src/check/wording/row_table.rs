@@ -88,7 +88,7 @@ pub(super) fn cells(column: &str, values: [Option<&str>; 2], secrets: &Secrets) 
 }
 
 /// A secret is masked before it is cut, or its start would show.
-fn shown_value(column: &str, value: Option<&str>, secrets: &Secrets) -> String {
+pub(super) fn shown_value(column: &str, value: Option<&str>, secrets: &Secrets) -> String {
     match value {
         None => "NULL".into(),
         Some(value) if credential::is_in_value(column, value) => MASKED.into(),

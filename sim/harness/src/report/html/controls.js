@@ -21,11 +21,15 @@ function sentence(name, attributes, text) {
 }
 
 function explain(summary, { found, system }) {
-  const { consequence, evidence, steps, remedies, notes } = data.finding;
+  const { consequence, evidence, steps, versions, remedies, notes } = data.finding;
   const verdict = element("strong", {}, found ? `${found.rule} is broken` : "All rules held");
   summary.append(element("p", { class: "of" }, verdict, ` in ${system}`), sentence("h1", {}, consequence));
   if (evidence) summary.append(element("pre", {}, evidence));
   if (steps.length > 0) summary.append(element("ol", {}, ...steps.map((step) => sentence("li", {}, step))));
+  if (versions.length > 0) {
+    const [heading, ...lines] = versions;
+    summary.append(sentence("p", {}, `The ${heading}:`), element("ul", {}, ...lines.map((line) => sentence("li", {}, line))));
+  }
   if (remedies.length > 0) summary.append(element("p", {}, element("strong", {}, "How to fix it")));
   summary.append(...remedies.map((remedy) => sentence("p", {}, remedy)));
   if (notes.length > 0) summary.append(sentence("p", { class: "of" }, notes.join(" ")));

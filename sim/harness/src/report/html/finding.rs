@@ -13,6 +13,8 @@ pub(super) struct Finding<'a> {
     consequence: String,
     evidence: String,
     steps: &'a [String],
+    /// See [`Trace::versions`].
+    versions: &'a [String],
     remedies: &'a [String],
     /// The other sentences of the explanation, such as the statement of the rule.
     notes: &'a [String],
@@ -24,7 +26,8 @@ impl<'a> Finding<'a> {
         let (consequence, evidence) = explanation.head();
         let (steps, notes) = trace.map_or_default(|trace| (&trace.steps[..], &trace.notes[..]));
         let steps = if steps.is_empty() { &explanation.steps } else { steps };
-        Self { consequence, evidence, steps, remedies: &explanation.remedies, notes }
+        let versions = trace.map_or_default(|trace| &trace.versions[..]);
+        Self { consequence, evidence, steps, versions, remedies: &explanation.remedies, notes }
     }
 
     pub(super) fn of(trace: &'a Trace) -> Self {
@@ -47,6 +50,13 @@ impl<'a> Finding<'a> {
                 let _ = writeln!(text, "<li>{}</li>", with_code(step));
             }
             text.push_str("</ol>\n");
+        }
+        if let Some((heading, versions)) = self.versions.split_first() {
+            let _ = writeln!(text, "<h4>The {}</h4>\n<ul>", with_code(heading));
+            for version in versions {
+                let _ = writeln!(text, "<li>{}</li>", with_code(version));
+            }
+            text.push_str("</ul>\n");
         }
         if !self.remedies.is_empty() {
             text.push_str("<h4>How to fix it</h4>\n");

@@ -160,6 +160,13 @@ impl<'a, 'b> View<'a, 'b> {
         let site = self.site(anomaly)?;
         let mut diagnosis =
             Diagnosis::new(rule.clone(), site, &reference.recipe, &reference.history, &steps);
+        if let Some(versions) = evidence.versions() {
+            diagnosis.add_versions(
+                versions,
+                &reference.history,
+                &self.execution.borrow().world.secrets(),
+            );
+        }
         // An expiry could remove a doubled row, and that would be no recovery. But a reconciler may finish a retry's work.
         diagnosis.may_recover = anomaly.cleanup.is_none()
             && !matches!(evidence, Evidence::Takeover(_))

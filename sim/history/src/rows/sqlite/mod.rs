@@ -5,6 +5,7 @@
 //!
 //! A file may be half written or damaged, so no input causes a panic or an unbounded loop.
 
+mod follower;
 mod pages;
 mod schema;
 #[cfg(test)]
@@ -12,13 +13,7 @@ mod tests;
 mod tree;
 mod virtual_table;
 
-use std::sync::Arc;
-
-use pages::Pages;
-use schema::Definition;
-use virtual_table::VirtualTable;
-
-use super::table::{Extent, ROWS_MAX, Table};
+pub use follower::{Follower, Update};
 
 /// The start of every database file.
 pub const MAGIC: &[u8] = b"SQLite format 3\0";
@@ -42,48 +37,4 @@ impl Files<'_> {
     pub fn has_open_transaction(&self) -> bool {
         self.journal.starts_with(JOURNAL_MAGIC)
     }
-}
-
-/// The tables of the database with this file name, on a host with this role. `None` if a transaction is being
-/// written, or the files are damaged.
-pub fn tables(role: &Arc<str>, file_name: &str, files: Files<'_>) -> Option<Vec<Table>> {
-    if files.has_open_transaction() {
-        return None;
-    }
-    let pages = Pages::new(files.main, files.log)?;
-    let mut definitions = Vec::new();
-    let mut virtual_tables = Vec::new();
-    for cell in tree::cells(&pages, 1)? {
-        let values = cell.values(&pages)?;
-        let [Some(kind), Some(name), _, root, Some(statement)] = &values[..] else { continue };
-        match root.as_deref().and_then(|root| root.parse::<u32>().ok()) {
-            _ if kind != "table" || name.starts_with("sqlite_") => {}
-            None | Some(0) => virtual_tables.push(VirtualTable::parse(name, statement)),
-            Some(root) => definitions.push((name.clone(), root, Definition::parse(statement)?)),
-        }
-    }
-    let empty =
-        |name: String, extent| Table::empty(role, format!("{file_name}.{name}"), name, extent);
-    let mut tables = Vec::new();
-    for table in virtual_tables {
-        if let Some((name, _, content)) =
-            definitions.iter_mut().find(|(name, ..)| table.has_rows_in(name))
-        {
-            name.clone_from(&table.name);
-            table.name_columns(&mut content.columns);
-        } else {
-            tables.push(empty(table.name.clone(), Extent::Virtual));
-        }
-        definitions.retain(|(name, ..)| !table.has_index_in(name));
-    }
-    for (name, root, definition) in definitions {
-        let cells = tree::cells(&pages, root)?;
-        let extent = if cells.len() > ROWS_MAX { Extent::TooLarge } else { Extent::Whole };
-        let mut rows = Vec::new();
-        for cell in cells.iter().filter(|_| extent == Extent::Whole) {
-            rows.push(definition.row(cell.row_id, cell.values(&pages)?));
-        }
-        tables.push(Table { columns: definition.columns, rows, ..empty(name, extent) });
-    }
-    Some(tables)
 }

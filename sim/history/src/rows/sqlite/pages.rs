@@ -23,20 +23,24 @@ pub(super) fn u16_at(bytes: &[u8], offset: usize) -> Option<usize> {
 
 pub(super) struct Pages<'a> {
     main: &'a [u8],
-    logged: BTreeMap<u32, &'a [u8]>,
+    log: &'a [u8],
+    logged: &'a BTreeMap<u32, usize>,
     size_bytes: usize,
     pub(super) usable_bytes: usize,
 }
 
 impl<'a> Pages<'a> {
-    pub(super) fn new(main: &'a [u8], log: &'a [u8]) -> Option<Self> {
+    /// `known` has the frames of an earlier version of the log, and gets the new ones.
+    pub(super) fn new(main: &'a [u8], log: &'a [u8], known: &'a mut Log) -> Option<Self> {
         let size_bytes = match u16_at(main, 16)? {
             1 => 65_536,
             size => size,
         };
         let usable_bytes = size_bytes.checked_sub(usize::from(*main.get(20)?))?;
-        let logged = committed_frames(log, size_bytes).unwrap_or_default();
-        let pages = Self { main, logged, size_bytes, usable_bytes };
+        if known.follow(log, size_bytes).is_none() {
+            *known = Log::default();
+        }
+        let pages = Self { main, log, logged: &known.offsets, size_bytes, usable_bytes };
         // A new database has no encoding until its first table.
         let is_utf_8 = u32_at(pages.get(1)?, 56)? <= UTF_8;
         (usable_bytes >= USABLE_BYTES_MIN && is_utf_8).then_some(pages)
@@ -46,7 +50,11 @@ impl<'a> Pages<'a> {
     pub(super) fn get(&self, number: u32) -> Option<&'a [u8]> {
         let stored =
             || self.main.get((number as usize).checked_sub(1)?.checked_mul(self.size_bytes)?..);
-        self.logged.get(&number).copied().or_else(stored)?.get(..self.usable_bytes)
+        self.logged
+            .get(&number)
+            .and_then(|offset| self.log.get(*offset..))
+            .or_else(stored)?
+            .get(..self.usable_bytes)
     }
 
     /// No payload is longer.
@@ -55,29 +63,62 @@ impl<'a> Pages<'a> {
     }
 }
 
-/// The latest frame of each page, up to the last commit whose salts and checksums are valid.
-fn committed_frames(log: &[u8], page_bytes: usize) -> Option<BTreeMap<u32, &[u8]>> {
-    let (header, frames) = log.split_at_checked(LOG_HEADER_BYTES)?;
-    let is_big_endian = match u32_at(header, 0)?.checked_sub(LOG_MAGIC)? {
-        0 => false,
-        1 => true,
-        _ => return None,
-    };
-    let mut sum = checksum([0; 2], &header[..24], is_big_endian);
-    let mut committed = BTreeMap::new();
-    let mut pending = BTreeMap::new();
-    for frame in frames.chunks_exact(FRAME_HEADER_BYTES + page_bytes) {
-        let (head, page) = frame.split_at(FRAME_HEADER_BYTES);
-        sum = checksum(checksum(sum, &head[..8], is_big_endian), page, is_big_endian);
-        if head[8..16] != header[16..24] || sum != [u32_at(head, 16)?, u32_at(head, 20)?] {
-            break;
+/// A write-ahead log, up to the last commit whose salts and checksums are valid.
+#[derive(Default)]
+pub(super) struct Log {
+    /// It changes whenever the log starts again.
+    header: Vec<u8>,
+    end: usize,
+    sum: [u32; 2],
+    /// The place of each page's latest version.
+    offsets: BTreeMap<u32, usize>,
+}
+
+impl Log {
+    /// Checks only the frames that are new. `None` if there is no log.
+    fn follow(&mut self, log: &[u8], page_bytes: usize) -> Option<()> {
+        let header = log.get(..LOG_HEADER_BYTES)?;
+        let is_big_endian = match u32_at(header, 0)?.checked_sub(LOG_MAGIC)? {
+            0 => false,
+            1 => true,
+            _ => return None,
+        };
+        let frame_bytes = FRAME_HEADER_BYTES + page_bytes;
+        let last_frame =
+            log.get(..self.end).and_then(|known| known.get(self.end.checked_sub(frame_bytes)?..));
+        if self.header != header || last_frame.and_then(stored_sum) != Some(self.sum) {
+            let sum = checksum([0; 2], &header[..24], is_big_endian);
+            *self = Self {
+                header: header.into(),
+                end: LOG_HEADER_BYTES,
+                sum,
+                offsets: BTreeMap::new(),
+            };
         }
-        pending.insert(u32_at(head, 0)?, page);
-        if u32_at(head, 4)? > 0 {
-            committed.extend(std::mem::take(&mut pending));
+        let (mut end, mut sum) = (self.end, self.sum);
+        let mut pending = Vec::new();
+        for frame in log[end..].chunks_exact(frame_bytes) {
+            let (head, page) = frame.split_at(FRAME_HEADER_BYTES);
+            if head[8..16] != header[16..24] {
+                break;
+            }
+            sum = checksum(checksum(sum, &head[..8], is_big_endian), page, is_big_endian);
+            if Some(sum) != stored_sum(head) {
+                break;
+            }
+            pending.push((u32_at(head, 0)?, end + FRAME_HEADER_BYTES));
+            end += frame_bytes;
+            if u32_at(head, 4)? > 0 {
+                self.offsets.extend(pending.drain(..));
+                (self.end, self.sum) = (end, sum);
+            }
         }
+        Some(())
     }
-    Some(committed)
+}
+
+fn stored_sum(frame: &[u8]) -> Option<[u32; 2]> {
+    Some([u32_at(frame, 16)?, u32_at(frame, 20)?])
 }
 
 fn checksum(mut sum: [u32; 2], bytes: &[u8], is_big_endian: bool) -> [u32; 2] {

@@ -8,7 +8,14 @@ use rusqlite::Connection;
 use rusqlite::types::ValueRef;
 
 use super::*;
-use crate::rows::Row;
+use crate::changes::Values;
+use crate::rows::{Extent, Row, Table};
+
+fn tables(role: &std::sync::Arc<str>, file_name: &str, files: Files<'_>) -> Option<Vec<Table>> {
+    let mut follower = Follower::new(role.clone(), file_name.into());
+    follower.advance(files)?;
+    Some(follower.tables())
+}
 
 const SCHEMA: &str = r#"
 CREATE TABLE plain (item, amount REAL DEFAULT (1 + (2)), /* a, (comment */ data BLOB);
@@ -160,6 +167,68 @@ fn an_open_transaction_is_never_read() {
         database.connection.execute_batch("COMMIT").unwrap();
         assert!(read(&database.bytes()).is_some_and(|after| Some(after) != read(&before)));
     }
+}
+
+/// Each commit also changes few pages, so its update must have few rows.
+#[test]
+fn folding_the_changes_over_the_first_rows_gives_the_last() {
+    for (seed, mode) in
+        (0..).zip(["DELETE", "PERSIST", "WAL", "WAL; PRAGMA wal_autocheckpoint = 9"])
+    {
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
+        let database =
+            Database::new(&format!("PRAGMA page_size = 512; PRAGMA journal_mode = {mode}"));
+        let mut follower = Follower::new("app".into(), "app.db".into());
+        let mut advance = || {
+            let [main, log, journal] = &database.bytes();
+            follower.advance(Files { main, log, journal }).unwrap()
+        };
+        let mut rows = advance().after.iter().flat_map(named_rows).collect::<Vec<_>>();
+        for round in 0..60 {
+            let (row, size) = (random.next_u32() % 300, random.next_u32() % 2_000);
+            let statement = match random.next_u32() % 6 {
+                0 => format!(
+                    "UPDATE keyed SET body = printf('%.*c', {size}, 'z') WHERE first = 'key {row}'"
+                ),
+                // Only an overflow page changes.
+                1 => format!(
+                    "UPDATE keyed SET body = substr(body, 1, length(body) - 1) || {} WHERE first = 'key {row}'",
+                    round % 10
+                ),
+                2 => format!(
+                    "DELETE FROM keyed WHERE first = 'key {row}'; DELETE FROM plain WHERE rowid = {row}"
+                ),
+                3 => format!("INSERT INTO plain (item) VALUES ({size}), ({size})"),
+                4 => format!(
+                    "CREATE TABLE made{round} (id integer PRIMARY KEY); INSERT INTO made{round} VALUES (1)"
+                ),
+                _ => "BEGIN; DELETE FROM plain; ROLLBACK".into(),
+            };
+            database.connection.execute_batch(&statement).unwrap();
+            let Update { before, after } = advance();
+            assert!(after.iter().all(|table| table.rows.len() < 100), "{statement}");
+            let writes =
+                crate::rows::changes(&crate::testing::host("app"), None, &before, &after, 0);
+            for change in writes.iter().flat_map(|write| &write.changes) {
+                if let Some(old) = &change.before {
+                    let is_old =
+                        |(path, row): &(String, Values)| **path == *change.collection && row == old;
+                    rows.swap_remove(rows.iter().position(is_old).unwrap());
+                }
+                rows.extend(change.after.clone().map(|row| (change.collection.to_string(), row)));
+            }
+        }
+        let mut last: Vec<_> =
+            read(&database.bytes()).unwrap().iter().flat_map(named_rows).collect();
+        last.sort();
+        rows.sort();
+        assert!(rows == last, "{mode}");
+    }
+}
+
+fn named_rows(table: &Table) -> impl Iterator<Item = (String, Values)> {
+    let names = || table.columns.iter().map(|column| column.name.clone());
+    table.rows.iter().map(move |row| (table.path.clone(), names().zip(row.clone()).collect()))
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The records in a b-tree.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::pages::{Pages, u16_at, u32_at};
 use crate::rows::table::Row;
@@ -14,53 +15,130 @@ const TABLE_LEAF: u8 = 13;
 /// The database's header precedes the b-tree's on the first page.
 const FILE_HEADER_BYTES: usize = 100;
 
+/// A row's number, unless its table is `WITHOUT ROWID`, and its stored values.
+type Record = (Option<i64>, Row);
+
+/// One version of a b-tree. It shares its unchanged pages with the previous version.
+#[derive(Clone, Default)]
+pub(super) struct Tree {
+    /// The numbers of its pages, in the order of its records.
+    order: Vec<u32>,
+    nodes: BTreeMap<u32, Arc<Node>>,
+}
+
+#[derive(Clone)]
+struct Node {
+    /// The numbers and bytes of its page, and then of its records' overflow pages.
+    sources: Vec<(u32, Box<[u8]>)>,
+    children: Vec<u32>,
+    cell_count: usize,
+    /// `None` until they are needed.
+    records: Option<Vec<Record>>,
+}
+
+impl Tree {
+    /// The present version of the tree under a root page.
+    pub(super) fn reread(&self, pages: &Pages<'_>, root: u32) -> Option<Self> {
+        let is_current = |node: &&Arc<Node>| {
+            node.sources.iter().all(|(number, bytes)| pages.get(*number) == Some(bytes))
+        };
+        let mut tree = Self::default();
+        let mut waiting = vec![root];
+        while let Some(number) = waiting.pop() {
+            let node = if let Some(known) = self.nodes.get(&number).filter(is_current) {
+                Arc::clone(known)
+            } else {
+                let page = pages.get(number)?;
+                let (children, cells) = parse(page, number)?;
+                let sources = vec![(number, page.into())];
+                Arc::new(Node { sources, children, cell_count: cells.len(), records: None })
+            };
+            waiting.extend(&node.children);
+            tree.order.push(number);
+            if tree.nodes.insert(number, node).is_some() {
+                return None;
+            }
+        }
+        Some(tree)
+    }
+
+    pub(super) fn cell_count(&self) -> usize {
+        self.nodes.values().map(|node| node.cell_count).sum()
+    }
+
+    /// Decodes the records that no earlier version has decoded.
+    pub(super) fn decode(&mut self, pages: &Pages<'_>) -> Option<()> {
+        for (number, node) in self.nodes.iter_mut().filter(|(_, node)| node.records.is_none()) {
+            let node = Arc::make_mut(node);
+            let mut records = Vec::new();
+            for cell in parse(pages.get(*number)?, *number)?.1 {
+                records.push((cell.row_id, cell.values(pages, &mut node.sources)?));
+            }
+            node.records = Some(records);
+        }
+        Some(())
+    }
+
+    pub(super) fn records(&self) -> impl Iterator<Item = &Record> {
+        self.order.iter().flat_map(|number| self.nodes[number].records.iter().flatten())
+    }
+
+    /// The records of the pages that it does not share with another version.
+    pub(super) fn records_apart_from<'a>(
+        &'a self,
+        other: &'a Self,
+    ) -> impl Iterator<Item = &'a Record> {
+        let is_own = |number: &&u32| {
+            other.nodes.get(*number).is_none_or(|node| !Arc::ptr_eq(node, &self.nodes[*number]))
+        };
+        self.order
+            .iter()
+            .filter(is_own)
+            .flat_map(|number| self.nodes[number].records.iter().flatten())
+    }
+}
+
 /// A record that has not been decoded.
-pub(super) struct Cell<'a> {
-    /// `None` in a table `WITHOUT ROWID`.
-    pub(super) row_id: Option<i64>,
+struct Cell<'a> {
+    row_id: Option<i64>,
     payload_bytes: usize,
     /// The page from the start of the payload on.
     rest: &'a [u8],
 }
 
-/// The records under a root page, in any order.
-pub(super) fn cells<'a>(pages: &Pages<'a>, root: u32) -> Option<Vec<Cell<'a>>> {
-    let mut cells = Vec::new();
-    let mut visited = BTreeSet::new();
-    let mut waiting = vec![root];
-    while let Some(number) = waiting.pop() {
-        let page = pages.get(number).filter(|_| visited.insert(number))?;
-        let header = page.get(if number == 1 { FILE_HEADER_BYTES } else { 0 }..)?;
-        let kind = *header.first()?;
-        let is_interior = match kind {
-            INDEX_INTERIOR | TABLE_INTERIOR => true,
-            INDEX_LEAF | TABLE_LEAF => false,
-            _ => return None,
-        };
+/// The numbers of a page's children, and its records.
+fn parse(page: &[u8], number: u32) -> Option<(Vec<u32>, Vec<Cell<'_>>)> {
+    let (mut children, mut cells) = (Vec::new(), Vec::new());
+    let header = page.get(if number == 1 { FILE_HEADER_BYTES } else { 0 }..)?;
+    let kind = *header.first()?;
+    let is_interior = match kind {
+        INDEX_INTERIOR | TABLE_INTERIOR => true,
+        INDEX_LEAF | TABLE_LEAF => false,
+        _ => return None,
+    };
+    if is_interior {
+        children.push(u32_at(header, 8)?);
+    }
+    let pointers = header.get(if is_interior { 12 } else { 8 }..)?;
+    for index in 0..u16_at(header, 3)? {
+        let mut rest = page.get(u16_at(pointers, 2 * index)?..)?;
         if is_interior {
-            waiting.push(u32_at(header, 8)?);
+            children.push(u32_at(rest, 0)?);
+            rest = &rest[4..];
         }
-        let pointers = header.get(if is_interior { 12 } else { 8 }..)?;
-        for index in 0..u16_at(header, 3)? {
-            let mut rest = page.get(u16_at(pointers, 2 * index)?..)?;
-            if is_interior {
-                waiting.push(u32_at(rest, 0)?);
-                rest = &rest[4..];
-            }
-            if kind != TABLE_INTERIOR {
-                let payload_bytes = usize::try_from(varint(&mut rest)?).ok()?;
-                let row_id = if kind == TABLE_LEAF { Some(varint(&mut rest)?) } else { None };
-                cells.push(Cell { row_id, payload_bytes, rest });
-            }
+        if kind != TABLE_INTERIOR {
+            let payload_bytes = usize::try_from(varint(&mut rest)?).ok()?;
+            let row_id = if kind == TABLE_LEAF { Some(varint(&mut rest)?) } else { None };
+            cells.push(Cell { row_id, payload_bytes, rest });
         }
     }
-    Some(cells)
+    Some((children, cells))
 }
 
 impl Cell<'_> {
-    /// Its values as text. A blob is hexadecimal.
-    pub(super) fn values(&self, pages: &Pages<'_>) -> Option<Row> {
-        let payload = self.payload(pages)?;
+    /// Its values as text. A blob is hexadecimal. `sources` gets its overflow pages.
+    fn values(&self, pages: &Pages<'_>, sources: &mut Vec<(u32, Box<[u8]>)>) -> Option<Row> {
+        let payload = self.payload(pages, sources)?;
         let mut header = &payload[..];
         let header_bytes = usize::try_from(varint(&mut header)?).ok()?;
         let mut body = payload.get(header_bytes..)?;
@@ -72,7 +150,7 @@ impl Cell<'_> {
     }
 
     /// Joins the part on its own page with those on overflow pages.
-    fn payload(&self, pages: &Pages<'_>) -> Option<Vec<u8>> {
+    fn payload(&self, pages: &Pages<'_>, sources: &mut Vec<(u32, Box<[u8]>)>) -> Option<Vec<u8>> {
         let total = Some(self.payload_bytes).filter(|total| *total <= pages.total_bytes())?;
         let usable = pages.usable_bytes;
         let most = if self.row_id.is_some() { usable - 35 } else { (usable - 12) * 64 / 255 - 23 };
@@ -86,6 +164,7 @@ impl Cell<'_> {
         let mut next = u32_at(self.rest, local)?;
         while payload.len() < total {
             let page = pages.get(next)?;
+            sources.push((next, page.into()));
             next = u32_at(page, 0)?;
             payload.extend(page[4..].iter().take(total - payload.len()));
         }

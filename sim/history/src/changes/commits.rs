@@ -1,0 +1,142 @@
+//! Finds the call that has made each commit of a server.
+//!
+//! The server takes a commit's time after the call has arrived, and before it answers. Several calls may be open then,
+//! because one waits for a lock or for the disk. Commits are answered in their order, so the first call to be answered
+//! that could have written those tables is the one. If even that leaves several, their values decide.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::statements::{shared_value_count, writes_table};
+use super::stream::{Commit, Stream};
+use crate::history::History;
+use crate::operation::{Kind, Operation, Store};
+use crate::transaction::transactions;
+
+/// [`WallClocks`](crate::WallClocks) knows a clock with a fault only to the millisecond.
+const TOLERANCE_US: i64 = 2_000;
+
+/// A commit's place in a history.
+pub(super) struct Origin {
+    /// The calls of its transaction, up to the one that has committed. Empty if there is no such call.
+    pub(super) calls: Vec<usize>,
+    pub(super) at_ns: u64,
+}
+
+/// The time for which a call was open, by the server's clock.
+struct Span {
+    call: usize,
+    from_us: i64,
+    until_us: i64,
+}
+
+/// The origin of each commit. `None` for one that is later than the history.
+pub(super) fn origins(history: &History, stream: &Stream) -> Vec<Option<Origin>> {
+    let operations = &history.operations;
+    let deliveries = operations.iter().map(|call| &call.delivery);
+    let all = transactions(deliveries.map(|one| (one.connection, one.is_uncommitted)));
+    let mut prefixes = BTreeMap::new();
+    for calls in &all {
+        prefixes.extend(calls.iter().enumerate().map(|(place, call)| (*call, &calls[..=place])));
+    }
+    let clock_us = |at_ns: u64| history.unix_us_on(&stream.host, at_ns);
+    let mut spans = spans(history, &stream.host);
+    spans.sort_by_key(|span| Reverse(span.from_us));
+    let mut order: Vec<_> = stream.commits.iter().enumerate().collect();
+    order.sort_by_key(|(_, commit)| commit.unix_us);
+    let mut open = Vec::new();
+    let mut commit_counts = BTreeMap::<usize, usize>::new();
+    let mut origins: Vec<_> = stream.commits.iter().map(|_| None).collect();
+    for (index, commit) in order {
+        while let Some(span) = spans.pop_if(|span| span.from_us - TOLERANCE_US <= commit.unix_us) {
+            open.push(span);
+        }
+        open.retain(|span| span.until_us.saturating_add(TOLERANCE_US) >= commit.unix_us);
+        let rank = |span: &Span| {
+            let call = &operations[span.call];
+            (
+                (span.from_us - commit.unix_us).max(commit.unix_us - span.until_us).max(0),
+                call.delivery.is_uncommitted,
+                // A procedure may commit several times.
+                commit_counts.get(&span.call).copied().unwrap_or(0),
+                Reverse(fit(operations, prefixes[&span.call], commit)),
+                span.until_us,
+            )
+        };
+        let best_rank = open.iter().map(rank).min();
+        let mut best: Vec<_> = open.iter().filter(|span| Some(rank(span)) == best_rank).collect();
+        if best.len() > 1 {
+            best.sort_by_cached_key(|span| {
+                let calls = prefixes[&span.call].iter();
+                let counts = calls.map(|call| shared_value_count(history, *call, &commit.edits));
+                (counts.sum::<usize>(), span.from_us)
+            });
+        }
+        let is_later = commit.unix_us >= clock_us(history.end_ns);
+        let is_within = best_rank.is_some_and(|(distance_us, ..)| distance_us == 0);
+        // The time of the run at which the server's clock showed the commit's time, by its state at `near_ns`.
+        let time_ns = |near_ns: u64| {
+            let later_ns = (commit.unix_us - clock_us(near_ns)).saturating_mul(1_000);
+            near_ns.saturating_add_signed(later_ns).min(history.end_ns)
+        };
+        origins[index] = match best.last() {
+            _ if is_later && !is_within => None,
+            Some(span) => {
+                *commit_counts.entry(span.call).or_default() += 1;
+                let call = &operations[span.call];
+                let arrived_ns = call.delivery.arrived_ns.unwrap_or(call.at_ns);
+                let at_ns =
+                    time_ns(arrived_ns).min(call.answered_ns.unwrap_or(u64::MAX)).max(arrived_ns);
+                Some(Origin { calls: prefixes[&span.call].to_vec(), at_ns })
+            }
+            None => Some(Origin { calls: Vec::new(), at_ns: time_ns(0) }),
+        };
+    }
+    origins
+}
+
+fn spans(history: &History, host: &str) -> Vec<Span> {
+    let stops_ns = history.stops_ns.get(host).map_or(&[][..], Vec::as_slice);
+    let mut spans = Vec::new();
+    for (index, call) in history.operations.iter().enumerate() {
+        let is_statement = call.kind == Kind::Call && call.delivery.store == Some(Store::Sql);
+        let Some(arrived_ns) = call.delivery.arrived_ns else { continue };
+        if !is_statement || call.peer_name() != Some(host) || call.request.is_none() {
+            continue;
+        }
+        let stop_ns = stops_ns.iter().copied().find(|stop_ns| *stop_ns >= arrived_ns);
+        let arrived_us = history.unix_us_on(host, arrived_ns);
+        let end_ns = call.answered_ns.or(stop_ns);
+        let ended_us = end_ns.map_or(i64::MAX, |end_ns| history.unix_us_on(host, end_ns));
+        // The clock may have been set back meanwhile.
+        let (from_us, until_us) = (arrived_us.min(ended_us), arrived_us.max(ended_us));
+        spans.push(Span { call: index, from_us, until_us });
+    }
+    spans
+}
+
+/// How well the text of a transaction explains a commit.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fit {
+    OnlyReads,
+    /// It has a write that names other tables, or has counted no row.
+    WritesElse,
+    /// It has a write that names one of those tables, or calls a function.
+    MayWrite,
+}
+
+fn fit(operations: &[Operation], calls: &[usize], commit: &Commit) -> Fit {
+    let mut tables: Vec<_> = commit.edits.iter().map(|edit| &edit.table).collect();
+    tables.sort_unstable();
+    tables.dedup();
+    let statements = calls.iter().map(|call| &operations[*call]).filter(|call| call.is_write());
+    let fits = statements.map(|call| {
+        let is_opaque = !call.change().is_direct() && !call.is_idle;
+        if is_opaque || tables.iter().any(|table| writes_table(call, table)) {
+            Fit::MayWrite
+        } else {
+            Fit::WritesElse
+        }
+    });
+    fits.max().unwrap_or(Fit::OnlyReads)
+}
