@@ -25,6 +25,7 @@ mod search;
 mod shrinking;
 mod sights;
 mod situations;
+mod successive_clients;
 mod sweeps;
 mod system;
 mod tidy;

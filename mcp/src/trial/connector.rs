@@ -38,7 +38,6 @@ impl Connector for RmcpConnector {
         })
     }
 
-    /// Saved plans count the packets of `initialize`.
     fn endpoint(&self, host: &str) -> String {
         format!("http://{host}{}", self.path)
     }

@@ -80,6 +80,19 @@ fn assert_says(outcome: &Outcome, part: &str) {
     assert!(report.contains(part), "no {part:?} in {report}");
 }
 
+/// Repeats the calling test in a process in which no other has shown statics. Returns `false` there.
+fn has_passed_in_own_process() -> bool {
+    const IS_CHILD: &str = "STATICS_IS_CHILD";
+    if env::var_os(IS_CHILD).is_some() {
+        return false;
+    }
+    let mut child = Command::new(env::current_exe().unwrap());
+    child.args(["--exact", thread::current().name().unwrap()]).env(IS_CHILD, "1");
+    let output = child.output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+    true
+}
+
 fn plan(faults: &str) -> SavedPlan {
     SavedPlan::from_toml("plan", &format!("system = \"workers\"\nplan.faults = [{faults}]"))
         .unwrap()
@@ -265,7 +278,10 @@ fn billing(is_new: fn(u8) -> bool) -> SystemBuilder {
     let billing = system("billing", move |world| {
         world.host("worker", move || async move {
             for order in [1, 2] {
-                emit(format!("{} {order}", if is_new(order) { "charged" } else { "skipped" }));
+                emit(format!(
+                    "order {order} {}",
+                    if is_new(order) { "charged" } else { "skipped" }
+                ));
             }
         });
         world.client("user", || sleep(10 * SECOND));
@@ -273,7 +289,7 @@ fn billing(is_new: fn(u8) -> bool) -> SystemBuilder {
     billing.rule(|| {
         Rule::new("charged-once", "No order is charged twice.", BTreeSet::new()).on(
             |seen, step: &String| {
-                holds(step.starts_with("skipped") || seen.insert(step.clone()), || step.clone())
+                holds(step.ends_with("skipped") || seen.insert(step.clone()), || step.clone())
             },
         )
     })
@@ -282,10 +298,12 @@ fn billing(is_new: fn(u8) -> bool) -> SystemBuilder {
 #[test]
 fn keys_that_an_earlier_test_has_stored_are_lost_in_a_restart() {
     static KEYS: Mutex<BTreeSet<u8>> = Mutex::new(BTreeSet::new());
-    KEYS.lock().unwrap().extend([1, 2]);
     let in_memory = || billing(|order| KEYS.lock().unwrap().insert(order));
-    let failure = in_memory().sweep().runs(200).jobs(1).first_failure().expect("a restart forgets");
-    assert_eq!(failure.finding.class(), "charged-once");
+    // The first sweep fills the table.
+    for _ in 0..2 {
+        let failure = in_memory().sweep().runs(200).jobs(1).first_failure();
+        assert_eq!(failure.expect("a restart forgets").finding.class(), "charged-once");
+    }
 
     let kill = "system = 'billing'\nplan.faults = ['kill worker, restart after 1s at 2s']";
     let shown = replay(&in_memory().into(), SavedPlan::from_toml("plan", kill).unwrap()).unwrap();
@@ -293,12 +311,16 @@ fn keys_that_an_earlier_test_has_stored_are_lost_in_a_restart() {
 }
 
 #[test]
-fn a_fake_in_a_static_that_the_test_resets_stays_shared() {
+fn a_fake_in_a_static_that_the_test_seeds_stays_shared() {
     static LEDGER: Mutex<BTreeSet<u8>> = Mutex::new(BTreeSet::new());
+    if has_passed_in_own_process() {
+        return;
+    }
     let durable = billing(|order| LEDGER.lock().unwrap().insert(order));
     let reset = || {
-        LEDGER.lock().unwrap().clear();
-        Rule::new("reset", "Each run starts with an empty ledger.", ()).on(|(), _: &String| Ok(()))
+        *LEDGER.lock().unwrap() = BTreeSet::from([1]);
+        Rule::new("reset", "Each run starts with one entry in the ledger.", ())
+            .on(|(), _: &String| Ok(()))
     };
     let kill = "system = 'billing'\nplan.faults = ['kill worker, restart after 1s at 2s']";
     let saved = SavedPlan::from_toml("plan", kill).unwrap();
@@ -336,13 +358,9 @@ async fn wait_on_global_thread() {
 /// The abandoned thread would add a note to every other report, so this runs in a process of its own.
 #[test]
 fn a_global_thread_works_after_a_restart() {
-    const IS_CHILD: &str = "STATICS_IS_CHILD";
     static BOOTS: AtomicU64 = AtomicU64::new(0);
-    if env::var_os(IS_CHILD).is_none() {
-        let mut child = Command::new(env::current_exe().unwrap());
-        child.args(["--exact", "a_global_thread_works_after_a_restart"]).env(IS_CHILD, "1");
-        let output = child.output().unwrap();
-        return assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+    if has_passed_in_own_process() {
+        return;
     }
     // Only a restarted client depends on the thread, so fault-free runs do not differ.
     let service = || {
@@ -377,4 +395,26 @@ fn a_global_thread_works_after_a_restart() {
         world.restart_policy("worker", RestartPolicy::on_failure());
     });
     assert_eq!(replay(&stuck.into(), kill()).unwrap().found(), "everything-settles");
+}
+
+#[test]
+fn a_global_thread_that_only_a_fault_needs_works_in_each_test() {
+    if has_passed_in_own_process() {
+        return;
+    }
+    let service = || {
+        system("workers", |world| {
+            world.client("worker", || async {
+                if holdover::world::since_start() > Some(SECOND) {
+                    wait_on_global_thread().await;
+                }
+                sleep(10 * SECOND).await;
+            });
+            world.restart_policy("worker", RestartPolicy::on_failure());
+        })
+    };
+    for _ in 0..3 {
+        let shown = replay(&service().into(), plan("\"kill worker, restart after 2s at 2s\""));
+        assert_eq!(shown.unwrap().found(), "none");
+    }
 }

@@ -37,7 +37,7 @@ pub use super::{
     context::{natively, on_host_flag},
     interposer::{is_active as is_interposed, miss_interposer},
     listener::is_logging,
-    orphans::orphan_waker,
+    orphans::{has_orphan, orphan_waker},
 };
 use crate::random::Seed;
 

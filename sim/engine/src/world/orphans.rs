@@ -35,6 +35,12 @@ impl World {
     }
 }
 
+/// Whether a host in this process has ended, and left a waiting thread behind.
+#[doc(hidden)]
+pub fn has_orphan() -> bool {
+    natively(|| !ADDRESSES.read().unwrap_or_else(PoisonError::into_inner).is_empty())
+}
+
 /// The first function in this process that tried to wake a thread of a host that had ended.
 #[doc(hidden)]
 pub fn orphan_waker() -> Option<&'static str> {

@@ -7,23 +7,18 @@
 //! steps. Isolation removes steps if the hosts share a fake in a `static`, which is no reason to isolate them.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use super::census::{Census, Moment};
 use crate::evidence::EventName;
 use crate::plan::role_of;
-use crate::run::Run;
 use crate::wire::{Label, ResponseClass};
-
-/// A periodic step may fit into one run once more than into another, so a count may exceed another by this part of it.
-const TOLERATED_ONE_IN: usize = 8;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
-    /// The word tells `"charged 7"` from `"replayed 7"`.
+    /// Its words without digits tell `"order 7 charged"` from `"order 7 skipped"`.
     Event {
         kind: EventName,
-        first_word: Option<String>,
+        words: Vec<String>,
     },
     Write {
         from: String,
@@ -38,16 +33,10 @@ enum Step {
     },
 }
 
-pub(super) struct Footprint {
-    counts: BTreeMap<Step, usize>,
-    /// By role.
-    spawned_threads: BTreeMap<String, usize>,
-    duration: Duration,
-    pub(super) has_passed: bool,
-}
+pub(super) struct Footprint(BTreeMap<Step, usize>);
 
 impl Footprint {
-    pub(super) fn of(run: &Run, census: &Census) -> Self {
+    pub(super) fn of(census: &Census) -> Self {
         let mut counts = BTreeMap::new();
         for moment in &census.moments {
             let step = Step::at(moment, census);
@@ -57,30 +46,11 @@ impl Footprint {
                 *counts.entry(step).or_default() += 1;
             }
         }
-        let mut spawned_threads = BTreeMap::<_, usize>::new();
-        for host in &run.hosts {
-            let most = spawned_threads.entry(role_of(&host.name).to_owned()).or_default();
-            *most = host.most_spawned_threads.max(*most);
-        }
-        Self { counts, spawned_threads, duration: run.simulated, has_passed: census.has_passed }
+        Self(counts)
     }
 
-    pub(super) fn has_more_steps_than(&self, other: &Self) -> bool {
-        other.has_passed
-            && self.counts.iter().any(|(step, count)| {
-                let usual = other.counts.get(step).copied().unwrap_or(0);
-                *count > usual + usual / TOLERATED_ONE_IN
-            })
-    }
-
-    /// A global thread starts with its first user in each process.
-    pub(super) fn has_more_threads_than(&self, other: &Self) -> bool {
-        if !other.has_passed && other.duration < self.duration {
-            // The other's failure may have come before it needed the thread.
-            return false;
-        }
-        let mut roles = self.spawned_threads.iter();
-        roles.any(|(role, count)| *count > other.spawned_threads.get(role).copied().unwrap_or(0))
+    pub(super) fn exceeds(&self, other: &Self) -> bool {
+        self.0.iter().any(|(step, count)| Some(count) > other.0.get(step))
     }
 }
 
@@ -90,9 +60,13 @@ impl Step {
         match (moment, census.label(moment)) {
             (Moment::Event { kind, .. }, _) => {
                 let text = census.records[moment].event.to_string();
-                let word = text.split(|c: char| !c.is_alphanumeric()).find(|word| !word.is_empty());
-                let first_word = word.filter(|word| word.chars().all(char::is_alphabetic));
-                Self::Event { kind: kind.clone(), first_word: first_word.map(String::from) }
+                let words = text.split(|c: char| !c.is_alphanumeric());
+                // A group of a UUID may have no digit.
+                let is_id = |word: &str| {
+                    word.contains(char::is_numeric) || word.chars().all(|c| c.is_ascii_hexdigit())
+                };
+                let words = words.filter(|word| !is_id(word)).map(String::from).collect();
+                Self::Event { kind: kind.clone(), words }
             }
             (Moment::Packet { from, to, .. }, Some(label))
                 if exchange.is_some() && label.request.writes && !census.is_idle(moment) =>

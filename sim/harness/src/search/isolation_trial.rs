@@ -1,11 +1,12 @@
 //! Repeats runs with hosts in processes of their own, when their statics could decide the verdict.
 //!
 //! Two replicas that number their operations with a `static` counter collide in production. In one process they share
-//! the counter, and never do. There are three signs of such state:
+//! the counter, and never do. There are these signs of such state:
 //!
 //! * two runs of a plan differ,
-//! * a fault-free run has a larger [`Footprint`] with fresh statics, or
-//! * a host wakes an *orphan*, which is a thread that an ended host has left behind.
+//! * that has happened in [another test](other_tests), and a fault-free run has a larger [`Footprint`] in isolation, or
+//! * a host depends on an *orphan*, which is a thread that an ended host has left behind. It then wakes that thread, or
+//!   starts its own in isolation.
 //!
 //! Isolation also cuts the memory that a test shares on purpose, so neither kind of run is enough:
 //!
@@ -22,19 +23,26 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::census::Census;
 use super::footprint::Footprint;
 use super::quiet_run::QuietRun;
 use super::targets::surveyed_works;
-use super::{census, quiet};
-use crate::plan::{Plan, PlanError};
-use crate::run::{Finding, Run, watchdog};
+use super::{census, other_tests, quiet};
+use crate::plan::{Plan, PlanError, role_of};
+use crate::run::{Run, watchdog};
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
 use crate::system::isolation::{Isolation, TrialResult};
-use crate::world::{World, machine};
+use crate::world::{HostFacts, World, machine};
 
-/// Has every later plan run in isolation too. Call this after a sign of statics.
-pub(crate) fn try_hosts(system: &AnySystem, hang_after: Duration) -> &TrialResult {
+/// Has every later plan run in isolation too. Call this if two runs of a plan have differed.
+pub(crate) fn note_statics(system: &AnySystem, hang_after: Duration) -> &TrialResult {
+    other_tests::note_statics();
+    system.note_statics();
+    try_hosts(system, hang_after)
+}
+
+fn try_hosts(system: &AnySystem, hang_after: Duration) -> &TrialResult {
     system.caches.isolation_trial.get_or_init(|| trial(system, hang_after))
 }
 
@@ -83,61 +91,76 @@ fn for_trial(system: &AnySystem) -> AnySystem {
     system.uncached().without_comparisons().looking_ahead(LookAhead::Never)
 }
 
-/// Looks for state that was in statics before the system's first run, once for each system.
+/// Looks for state that was in statics before the system's first run. Returns whether there is some.
 ///
-/// `in_process` is the fault-free run of the busiest workload that is known, or one that has failed.
+/// `in_process` provides the fault-free run of the busiest workload that is known, or one that has failed.
 pub(super) fn compare_with_fresh_statics(
     system: &AnySystem,
-    in_process: &QuietRun,
+    in_process: impl FnOnce() -> Option<QuietRun>,
     hang_after: Duration,
-) {
-    system.caches.fresh_statics_comparison.get_or_init(|| {
-        let QuietRun { plan, run, census } = in_process;
-        // A failure stands whatever an isolated run does, unless an orphan has caused it.
-        if !may_isolate_unasked(system) || !census.has_passed && machine::orphan_waker().is_none() {
-            return;
-        }
-        let shared = Footprint::of(run, census);
-        let isolating = |hosts: &BTreeSet<String>| {
+) -> bool {
+    if !may_isolate_unasked(system) || system.has_statics() {
+        return false;
+    }
+    let may_be_filled = other_tests::have_shown_statics(hang_after);
+    if !may_be_filled && !machine::has_orphan() {
+        return false;
+    }
+    *system.caches.has_earlier_statics.get_or_init(|| {
+        let Some(QuietRun { plan, run, census }) = in_process() else { return false };
+        let isolating = |hosts: BTreeSet<String>| {
             if hosts.is_empty() {
                 return None;
             }
-            let plan = Plan { isolated: hosts.clone(), ..plan.clone() };
-            let (run, census) = census::within(&for_trial(system), &plan, hang_after).ok()?;
-            Some(Footprint::of(&run, &census))
+            let plan = Plan { isolated: hosts, ..plan.clone() };
+            census::within(&for_trial(system), &plan, hang_after).ok()
         };
-        // Often only the first wake-up of an orphan reaches the kernel, and that may have been in another test.
-        let needs_orphan = |fresh: &Footprint| {
-            machine::orphan_waker().is_some() && fresh.has_more_threads_than(&shared)
+        let is_sign = |(fresh_run, fresh): &(Run, Census)| {
+            may_be_filled
+                && census.has_passed
+                && Footprint::of(fresh).exceeds(&Footprint::of(&census))
+                || needs_orphan(&run, fresh_run)
         };
-        let is_sign = |fresh: &Footprint| fresh.has_more_steps_than(&shared) || needs_orphan(fresh);
         // One run clears most systems.
-        let hosts = isolable_hosts(system, plan);
-        if isolating(&hosts).is_none_or(|fresh| fresh.has_passed && !is_sign(&fresh)) {
-            return;
+        let hosts = isolable_hosts(system, &plan);
+        if isolating(hosts.clone()).is_none_or(|fresh| fresh.1.has_passed && !is_sign(&fresh)) {
+            return false;
         }
         // The difference may come from a host that shares memory with the test.
-        let known = system.caches.isolation_trial.get().cloned();
-        let result = known.unwrap_or_else(|| trial(system, hang_after));
-        if let Some(fresh) = isolating(&(&hosts & &result.passed)).filter(is_sign) {
-            system.caches.isolation_trial.get_or_init(|| result);
-            if needs_orphan(&fresh) {
-                system.note_spoiled_process();
-            }
+        let fresh = isolating(&hosts & &try_hosts(system, hang_after).passed);
+        let Some((fresh_run, _)) = fresh.filter(is_sign) else { return false };
+        system.note_statics();
+        if needs_orphan(&run, &fresh_run) {
+            system.note_spoiled_process();
         }
-    });
+        true
+    })
 }
 
 /// Like [`compare_with_fresh_statics`], for a replay, which has no survey.
 pub(crate) fn compare_work_of(system: &AnySystem, plan: &Plan, hang_after: Duration) {
-    if system.caches.fresh_statics_comparison.get().is_none()
-        && may_isolate_unasked(system)
-        && plan.isolated.is_empty()
-        && !isolable_hosts(system, plan).is_empty()
-        && let Ok(in_process) = QuietRun::of(&for_trial(system), plan.work.clone(), hang_after)
-    {
-        compare_with_fresh_statics(system, &in_process, hang_after);
-    }
+    let in_process = || {
+        if isolable_hosts(system, plan).is_empty() {
+            return None;
+        }
+        QuietRun::of(&for_trial(system), plan.work.clone(), hang_after).ok()
+    };
+    compare_with_fresh_statics(system, in_process, hang_after);
+}
+
+/// Whether a host starts a thread in isolation that it lacks in this process. A global thread starts with its first user,
+/// and waking it often makes no system call once it is an orphan.
+fn needs_orphan(in_process: &Run, isolated: &Run) -> bool {
+    // A failure may have come before the host needed its thread.
+    let is_cut_short = in_process.finding.is_some() && in_process.simulated < isolated.simulated;
+    let most_threads = |run: &Run, name: &str| {
+        let replicas = run.hosts.iter().filter(|host| role_of(&host.name) == role_of(name));
+        replicas.map(|host| host.most_spawned_threads).max()
+    };
+    let has_more = |host: &HostFacts| {
+        Some(host.most_spawned_threads) > most_threads(in_process, &host.name).or(Some(0))
+    };
+    machine::has_orphan() && !is_cut_short && isolated.hosts.iter().any(has_more)
 }
 
 /// Checks the names in [`Plan::isolated`], which may include the hosts of other workloads.
@@ -162,12 +185,9 @@ fn may_isolate_unasked(system: &AnySystem) -> bool {
     machine::is_interposed() && system.isolation == Isolation::None && !system.interface().is_file()
 }
 
-/// The system with isolated hosts, if its runs in this process have just turned out to be meaningless.
-pub(super) fn outside_spoiled_process(
-    system: &AnySystem,
-    hang_after: Duration,
-) -> Option<AnySystem> {
-    if system.isolation != Isolation::None || !system.is_process_spoiled() {
+/// The system with the hosts isolated that can be, for a survey that must not rely on this process.
+pub(super) fn isolated_system(system: &AnySystem, hang_after: Duration) -> Option<AnySystem> {
+    if system.isolation != Isolation::None {
         return None;
     }
     let hosts = &try_hosts(system, hang_after).passed;
@@ -182,17 +202,14 @@ pub(crate) fn run_both_ways<T>(
     plan: &Plan,
     hang_after: Duration,
     run: impl Fn(&Plan) -> T,
-    finding_of: impl Fn(&T) -> Option<&Finding>,
+    run_of: impl Fn(&T) -> Option<&Run>,
 ) -> (Plan, T) {
     let isolated_form = || {
-        if system.is_process_spoiled() {
-            try_hosts(system, hang_after);
-        }
-        let hosts = &system.caches.isolation_trial.get()?.passed;
-        if hosts.is_empty() || !plan.isolated.is_empty() {
+        if !plan.isolated.is_empty() {
             return None;
         }
-        Some(Plan { isolated: hosts.clone(), ..plan.clone() })
+        let hosts = &try_hosts(system, hang_after).passed;
+        (!hosts.is_empty()).then(|| Plan { isolated: hosts.clone(), ..plan.clone() })
     };
     if system.is_process_spoiled()
         && let Some(isolated) = isolated_form()
@@ -200,12 +217,25 @@ pub(crate) fn run_both_ways<T>(
         let result = run(&isolated);
         return (isolated, result);
     }
+    let has_failed = |result: &T| run_of(result).is_some_and(|run| run.finding.is_some());
     let first = run(plan);
-    let Some(isolated) = isolated_form() else { return (plan.clone(), first) };
-    let second = run(&isolated);
-    if finding_of(&first).is_some() && finding_of(&second).is_none() && !system.is_process_spoiled()
-    {
+    let may_need_orphan =
+        has_failed(&first) && machine::has_orphan() && may_isolate_unasked(system);
+    if !system.has_statics() && !may_need_orphan {
         return (plan.clone(), first);
     }
-    (isolated, second)
+    let Some(isolated) = isolated_form() else { return (plan.clone(), first) };
+    let second = run(&isolated);
+    if may_need_orphan
+        && let Some((first, second)) = run_of(&first).zip(run_of(&second))
+        && needs_orphan(first, second)
+    {
+        system.note_spoiled_process();
+    }
+    let only_first_fails = has_failed(&first) && !has_failed(&second);
+    if system.is_process_spoiled() || system.has_statics() && !only_first_fails {
+        (isolated, second)
+    } else {
+        (plan.clone(), first)
+    }
 }

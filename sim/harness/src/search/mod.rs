@@ -42,6 +42,7 @@ mod mix;
 mod mutation;
 pub(crate) mod nearby;
 pub mod novelty;
+pub(crate) mod other_tests;
 mod probe;
 mod profile;
 mod proxy_faults;

@@ -15,6 +15,7 @@ use super::core_faults::rehearsal::Rehearser;
 use super::core_faults::{CoreFaults, CoreSize, scenarios};
 use super::first_run::FirstRun;
 use super::mix::Mix;
+use super::other_tests::FirstRuns;
 use super::probe::Prober;
 use super::profile::Profile;
 use super::quiet_run::{PROGRAM_WORKLOAD_US, QuietRun};
@@ -88,6 +89,7 @@ impl Survey {
         first: Option<FirstRun>,
     ) -> Result<Self, PlanError> {
         let cached = system.cached();
+        let first_runs = FirstRuns::begin();
         let suite = match &first {
             Some(first) => first.suite.clone(),
             None => Suite::survey(&cached, hang_after, &Audience::none())?.map(Arc::new),
@@ -98,10 +100,13 @@ impl Survey {
         check_destinations(&observed)?;
         let state =
             if hung.is_none() { unchecked_state(repeats, &cached, hang_after) } else { None };
-        if hung.is_none() {
-            isolation_trial::compare_with_fresh_statics(system, &busiest, hang_after);
-        }
-        if let Some(isolated) = isolation_trial::outside_spoiled_process(system, hang_after) {
+        drop(first_runs);
+        let has_earlier_statics = hung.is_none()
+            && isolation_trial::compare_with_fresh_statics(system, || Some(busiest), hang_after);
+        // Runs in this process then lack some requests, which would get no faults.
+        if (has_earlier_statics || system.is_process_spoiled())
+            && let Some(isolated) = isolation_trial::isolated_system(system, hang_after)
+        {
             return Self::of(&isolated, hang_after, None);
         }
         let censuses = || drawn.iter().map(|(_, census)| census);
@@ -478,7 +483,7 @@ fn unchecked_state(
     hang_after: Duration,
 ) -> Option<SurvivingState> {
     let state = repeats.into_iter().find_map(|runs| runs.surviving_state(system, hang_after))?;
-    if isolation_trial::try_hosts(system, hang_after).covers_all_hosts() {
+    if isolation_trial::note_statics(system, hang_after).covers_all_hosts() {
         None
     } else {
         Some(state)

@@ -55,7 +55,7 @@ fn has_in_process_hosts(system: &AnySystem) -> bool {
 
 /// The caveats that apply to every run of `system`.
 pub(crate) fn system_caveats(system: &AnySystem) -> Vec<String> {
-    let trial = system.caches.isolation_trial.get();
+    let trial = system.caches.isolation_trial.get().filter(|_| system.has_statics());
     let is_shared =
         has_in_process_hosts(system) && !trial.is_some_and(TrialResult::covers_all_hosts);
     let mut caveats = if is_shared { process_caveats() } else { Vec::new() };

@@ -194,7 +194,7 @@ impl Shared {
         };
         let (plan, ((run, reached, mut activity, recording), capture)) =
             run_both_ways(&sweep.system, searched, sweep.hang_after, captured, |((run, ..), _)| {
-                run.finding.as_ref()
+                Some(run)
             });
         let needs_confirmation = run.finding.is_some() && sweep.system.has_restored();
         if run.finding.as_ref().is_some_and(|finding| sweep.ends_at.is_at(finding)) {

@@ -15,8 +15,9 @@ use crate::random::Seed;
 use crate::rule::KnownFailure;
 use crate::run::{Activity, Finding, Run, watchdog};
 use crate::search::isolation_trial::{
-    check_isolated_hosts, compare_work_of, run_both_ways, try_hosts,
+    check_isolated_hosts, compare_work_of, note_statics, run_both_ways,
 };
+use crate::search::other_tests::{self, FirstRuns};
 use crate::stand_in::open_question::OpenQuestion;
 use crate::system::AnySystem;
 use crate::wire::Capture;
@@ -45,11 +46,7 @@ impl Shown {
     /// Runs one seed of a sweep twice.
     pub fn of_seed(sweep: &Sweep, seed: Seed) -> Self {
         let (plan, run) = (sweep.plan(seed), |plan: &Plan| Self::of_plan(sweep, plan));
-        compare_work_of(&sweep.system, &plan, sweep.hang_after);
-        run_both_ways(&sweep.system, &plan, sweep.hang_after, run, |shown| {
-            shown.run.finding.as_ref()
-        })
-        .1
+        run_both_ways(&sweep.system, &plan, sweep.hang_after, run, |shown| Some(&shown.run)).1
     }
 
     /// Runs a plan twice, first without boot images, with the sweep's system and additional hosts. In the
@@ -222,26 +219,30 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: &SavedPlan) -> Result<Sh
         let is_saved = *plan == saved.plan;
         let copy = if is_saved { saved.clone() } else { saved.clone().with_plan(plan.clone()) };
         let shown = replay_as_planned(examiner, copy)?;
-        if shown.divergence.is_some() && plan.isolated.is_empty() {
-            try_hosts(system, hang_after);
+        if plan.isolated.is_empty() {
+            if shown.divergence.is_some() {
+                note_statics(system, hang_after);
+            }
+            compare_work_of(system, plan, hang_after);
         }
         Ok(shown)
     };
     check_isolated_hosts(system, &saved.plan)?;
-    compare_work_of(system, &saved.plan, hang_after);
-    run_both_ways(system, &saved.plan, hang_after, replay, |shown| {
-        shown.as_ref().ok()?.run.finding.as_ref()
-    })
-    .1
+    run_both_ways(system, &saved.plan, hang_after, replay, |shown| Some(&shown.as_ref().ok()?.run))
+        .1
 }
 
 fn replay_as_planned(examiner: &Examiner<'_>, mut saved: SavedPlan) -> Result<Shown, PlanError> {
     let Examiner { system, hosts, hang_after, .. } = *examiner;
     let run_twice = |plan: &Plan, injections: Injections| {
+        let _first_runs = FirstRuns::begin();
         let watch = move |world: &mut World| injections.attach(world);
         let (first, activity) = run_traced(&system.uncached(), plan, hosts, hang_after, watch)?;
-        repeat(first, system, plan, hosts, hang_after)
-            .map(|(run, divergence)| (run, divergence, activity))
+        let (run, divergence) = repeat(first, system, plan, hosts, hang_after)?;
+        if divergence.is_some() {
+            other_tests::note_statics();
+        }
+        Ok::<_, PlanError>((run, divergence, activity))
     };
     saved.plan = complete(Completer { system, hosts, hang_after }, &saved)?;
     let injections = Injections::default();

@@ -16,7 +16,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use crate::support::is_skipped;
 
 /// The host `web`, which calls `store` with the name in each request until it answers, and two clients.
-fn add_shop<F: Future<Output = io::Result<()>>>(
+pub(crate) fn add_shop<F: Future<Output = io::Result<()>>>(
     world: &mut World,
     store: impl Fn(String) -> F + Copy + 'static,
 ) {
@@ -77,27 +77,31 @@ fn postgres_shop(total: &'static str) -> Closure {
         INSERT INTO orders VALUES ('anna', 0, NULL), ('ben', 0, NULL)";
     system("shop", move |world| {
         world.program("db", Postgres::new().init_sql(SCHEMA));
-        add_shop(world, move |name| async move {
-            let mut db = TcpStream::connect("db:5432").await?;
+        add_shop(world, move |name| {
             let place = "coalesce(place, (SELECT count(place) + 1 FROM orders))";
-            let update = format!(
-                "UPDATE orders SET total = {total}, place = {place} WHERE buyer = '{name}'\0"
-            );
-            for (tag, body) in [("", "\0\x03\0\0user\0postgres\0\0"), ("Q", &update)] {
-                let length = u32::try_from(body.len() + 4).unwrap().to_be_bytes();
-                db.write_all(&[tag.as_bytes(), &length, body.as_bytes()].concat()).await?;
-                let mut response = Vec::new();
-                while !response.ends_with(b"Z\0\0\0\x05I") {
-                    response.push(db.read_u8().await?);
-                }
-            }
-            Ok(())
+            query(format!(
+                "UPDATE orders SET total = {total}, place = {place} WHERE buyer = '{name}'"
+            ))
         });
     })
 }
 
+/// Sends one statement to PostgreSQL, on a connection of its own.
+pub(crate) async fn query(statement: String) -> io::Result<()> {
+    let mut db = TcpStream::connect("db:5432").await?;
+    for (tag, body) in [("", "\0\x03\0\0user\0postgres\0\0"), ("Q", &format!("{statement}\0"))] {
+        let length = u32::try_from(body.len() + 4).unwrap().to_be_bytes();
+        db.write_all(&[tag.as_bytes(), &length, body.as_bytes()].concat()).await?;
+        let mut response = Vec::new();
+        while !response.ends_with(b"Z\0\0\0\x05I") {
+            response.push(db.read_u8().await?);
+        }
+    }
+    Ok(())
+}
+
 /// Runs a handwritten plan in which `web` repeats its first write.
-fn with_lost_response(shop: Closure, site: &str) -> Shown {
+pub(crate) fn with_lost_response(shop: Closure, site: &str) -> Shown {
     let text = format!("system = 'shop'\nplan.faults = ['lose a response db -> web at {site}']");
     let shown = replay(&shop.into(), SavedPlan::from_toml("plan", &text).unwrap()).unwrap();
     assert_eq!(shown.run.faults_fired.len(), 1);

@@ -3,6 +3,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 mod cache;
+mod changes;
 mod comparison;
 mod postgres;
 mod redis;

@@ -97,9 +97,9 @@ impl FileWatch {
                 paths.each_ref().map(|path| disk.read(path).unwrap_or_default());
             let files = sqlite::Files { main, log, journal };
             if let Some(adopted) = disk.adopted {
-                // These rows were prepared before the run.
-                if paths.iter().any(|path| path == adopted) {
-                    version.follower.advance(files);
+                // These rows were prepared before the run. The journal of its first write may already exist.
+                if paths[..2].iter().any(|path| path == adopted) {
+                    version.follower.advance(sqlite::Files { journal: &[], ..files });
                 }
                 continue;
             }

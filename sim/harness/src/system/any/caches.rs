@@ -35,10 +35,11 @@ pub(crate) struct Caches {
     /// What reports have learned by repeating runs. Its type belongs to a higher layer.
     analyses: Memo<Arc<dyn Any + Send + Sync>>,
     chores: Chores,
-    /// Set once a run has shown state in statics.
+    /// Set once some run has called for isolation.
     pub(crate) isolation_trial: Arc<OnceLock<TrialResult>>,
-    /// Set once a fault-free run has been repeated with fresh statics.
-    pub(crate) fresh_statics_comparison: Arc<OnceLock<()>>,
+    /// Whether a fault-free run has shown that another test has left state in the statics.
+    pub(crate) has_earlier_statics: Arc<OnceLock<bool>>,
+    pub(in crate::system) has_statics: Arc<AtomicBool>,
     pub(in crate::system) is_process_spoiled: Arc<AtomicBool>,
 }
 

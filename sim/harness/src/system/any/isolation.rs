@@ -22,7 +22,7 @@ pub(crate) enum Isolation {
 }
 
 /// The in-process hosts, by whether they can be isolated unasked. Both are empty if none may be.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(crate) struct TrialResult {
     pub(crate) passed: BTreeSet<String>,
     pub(crate) refused: BTreeSet<String>,
@@ -43,6 +43,7 @@ impl AnySystem {
         self.isolation = Isolation::All;
         self.caches.design_verdict = Arc::default();
         self.caches.isolation_trial = Arc::default();
+        self.caches.has_statics = Arc::default();
         self.caches.is_process_spoiled = Arc::default();
         self
     }
@@ -57,12 +58,22 @@ impl AnySystem {
         Cow::Owned(system)
     }
 
+    /// Whether state in statics has changed some run.
+    pub(crate) fn has_statics(&self) -> bool {
+        self.caches.has_statics.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn note_statics(&self) {
+        self.caches.has_statics.store(true, Ordering::Relaxed);
+    }
+
     /// Whether what earlier runs have left in this process makes even correct hosts fail in it.
     pub(crate) fn is_process_spoiled(&self) -> bool {
         self.caches.is_process_spoiled.load(Ordering::Relaxed)
     }
 
     pub(crate) fn note_spoiled_process(&self) {
+        self.note_statics();
         self.caches.is_process_spoiled.store(true, Ordering::Relaxed);
     }
 }
