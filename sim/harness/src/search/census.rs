@@ -231,7 +231,7 @@ pub struct Census {
     pub(super) local_ports: BTreeSet<(String, u16)>,
     pub(super) unmodelled: BTreeSet<(String, Unmodelled)>,
     /// The time at which the rules began to query the final state.
-    inspected_at_us: Option<u64>,
+    pub(super) inspected_at_us: Option<u64>,
     /// The real duration of the run. Only estimates for the user may depend on it.
     pub(super) wall: Duration,
     pub(super) first_fault_us: Option<u64>,

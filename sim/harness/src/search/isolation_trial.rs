@@ -152,7 +152,8 @@ pub(crate) fn compare_work_of(system: &AnySystem, plan: &Plan, hang_after: Durat
 /// and waking it often makes no system call once it is an orphan.
 fn needs_orphan(in_process: &Run, isolated: &Run) -> bool {
     // A failure may have come before the host needed its thread.
-    let is_cut_short = in_process.finding.is_some() && in_process.simulated < isolated.simulated;
+    let is_cut_short = in_process.finding.as_ref().is_some_and(|finding| !finding.is_stuck())
+        && in_process.simulated < isolated.simulated;
     let most_threads = |run: &Run, name: &str| {
         let replicas = run.hosts.iter().filter(|host| role_of(&host.name) == role_of(name));
         replicas.map(|host| host.most_spawned_threads).max()

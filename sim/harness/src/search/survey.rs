@@ -507,8 +507,13 @@ fn check_destinations(observed: &Observed) -> Result<(), PlanError> {
 /// The time of a fault-free run's last event, sync or new kind of message. The rest is polling.
 fn last_change_us(census: &Census) -> u64 {
     let mut seen = BTreeSet::new();
-    let changes = census.timeline().filter(|(moment, _)| {
-        seen.insert(census.likeness(moment)) || !matches!(moment, Moment::Packet { .. })
+    let changes = census.timeline().filter(|(moment, at_us)| match moment {
+        Moment::Packet { .. } => seen.insert(census.likeness(moment)),
+        // Reading a server's changes may make it sync.
+        Moment::Sync { .. } => {
+            census.inspected_at_us.is_none_or(|inspected_us| *at_us < inspected_us)
+        }
+        _ => true,
     });
     changes.map(|(_, at_us)| at_us).fold(census.busy_until_us, u64::max)
 }

@@ -7,7 +7,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::statements::{shared_value_count, writes_table};
+use super::statements::{Statement, writes_table};
 use super::stream::{Commit, Stream};
 use crate::history::History;
 use crate::operation::{Kind, Operation, Store};
@@ -15,6 +15,9 @@ use crate::transaction::transactions;
 
 /// [`WallClocks`](crate::WallClocks) knows a clock with a fault only to the millisecond.
 const TOLERANCE_US: i64 = 2_000;
+
+/// The values of this many edits suffice to tell two transactions apart.
+const EDITS_COMPARED_MAX: usize = 8;
 
 /// A commit's place in a history.
 pub(super) struct Origin {
@@ -67,9 +70,12 @@ pub(super) fn origins(history: &History, stream: &Stream) -> Vec<Option<Origin>>
         let mut best: Vec<_> = open.iter().filter(|span| Some(rank(span)) == best_rank).collect();
         if best.len() > 1 {
             best.sort_by_cached_key(|span| {
-                let calls = prefixes[&span.call].iter();
-                let counts = calls.map(|call| shared_value_count(history, *call, &commit.edits));
-                (counts.sum::<usize>(), span.from_us)
+                let statements =
+                    prefixes[&span.call].iter().map(|call| Statement::new(history, *call));
+                let edits = || commit.edits.iter().take(EDITS_COMPARED_MAX);
+                let scores = statements
+                    .map(|own| edits().map(|edit| own.score_of_values(edit)).sum::<usize>());
+                (scores.sum::<usize>(), span.from_us)
             });
         }
         let is_later = commit.unix_us >= clock_us(history.end_ns);

@@ -1,84 +1,149 @@
 //! Finds the statement of a transaction behind each of its edits.
 //!
-//! A stream has no mark between statements, but keeps their order. A wrong choice among them changes a label and a source
-//! line, and leaves the change with its connection.
+//! A stream has no mark between statements, but keeps their order. Each pair of an edit and a statement gets a score from
+//! their values and tables, and the assignment in order with the highest sum wins. A wrong choice changes a label and a
+//! source line, and leaves the change with its transaction.
 //!
-//! 1. The edits of a table go to the statements that name it, in order. If their numbers differ, as after a savepoint or
-//!    a write to several rows, each goes to the statement that has the most of its values.
-//! 2. Any other edit is the work of a `WITH`, a function, a view or a trigger, between two edits of the first kind.
+//! Only a few statements around the best one so far are tried for each edit, so a large transaction takes linear time.
 
-use std::collections::BTreeSet;
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::stream::Edit;
 use crate::history::History;
 use crate::operation::Operation;
 use crate::rows::table::{bare_name, names_table};
-use crate::text::group;
 
-/// The most statements in a row that are assumed to have left no edit.
-const SKIPPED_MAX: usize = 16;
+/// The statements that are tried before and after the best one.
+const EARLIER_MAX: usize = 4;
+const LATER_MAX: usize = 16;
+
+/// A shorter value, such as a small id, is often shared by chance.
+const TELLING_CHARS_MIN: usize = 3;
+
+/// The scores. A telling value outweighs all that the text suggests.
+const TELLING_VALUE: usize = 12;
+const SHORT_VALUE: usize = 3;
+const NAMES_TARGET: usize = 4;
+const MENTIONS_TABLE: usize = 2;
+const MAY_WRITE_ANY_TABLE: usize = 1;
+
+/// A statement that counts a row has an edit, unless a savepoint has undone it.
+const FIRST_OF_TARGET: usize = 2;
+
+/// The best assignment of the edits so far that ends at some statement.
+#[derive(Clone, Copy)]
+struct Path {
+    statement: usize,
+    score: usize,
+    /// The place of its previous step among the paths of the previous edit.
+    previous: usize,
+}
 
 /// The call behind each edit. `calls` are those of their transaction.
 pub(super) fn authors(history: &History, calls: &[usize], edits: &[Edit]) -> Vec<usize> {
-    let operation = |call: usize| &history.operations[call];
-    let mut statements = calls.to_vec();
-    statements.retain(|call| operation(*call).access.is_some() && operation(*call).is_work);
-    match statements[..] {
-        [] => return calls.last().map_or_default(|call| vec![*call; edits.len()]),
-        [only] => return vec![only; edits.len()],
-        _ => {}
+    let operation = |call: &&usize| &history.operations[**call];
+    let mut statements: Vec<_> = calls.iter().filter(|call| operation(call).is_write()).collect();
+    if statements.is_empty() {
+        statements.extend(calls.iter().filter(|call| operation(call).is_work));
     }
-    let mut named = vec![None; edits.len()];
-    for (table, places) in group(0..edits.len(), |place| &edits[*place].table) {
-        let mut own = statements.clone();
-        own.retain(|call| writes_table(operation(*call), table));
-        let own_edits: Vec<_> = places.iter().map(|place| &edits[*place]).collect();
-        for (place, call) in places.into_iter().zip(in_order(history, &own, &own_edits)) {
-            named[place] = Some(call);
-        }
+    if statements.len() <= 1 {
+        let only = statements.pop().or(calls.last());
+        return only.map_or_default(|call| vec![*call; edits.len()]);
     }
-    let with_edits: BTreeSet<_> = named.iter().flatten().copied().collect();
-    let mut authors = Vec::new();
-    let mut first = 0;
-    for stretch in named.chunk_by(|one, next| one.is_none() && next.is_none()) {
-        let places = first..first + stretch.len();
-        first = places.end;
-        if let [Some(call)] = stretch {
-            authors.push(*call);
-            continue;
-        }
-        let previous = authors.last().copied();
-        let next = named.get(places.end).copied().flatten();
-        let mut between = statements.clone();
-        between.retain(|call| previous <= Some(*call) && next.is_none_or(|next| *call <= next));
-        let mut unnamed = vec![previous.or(next).unwrap_or(statements[0]); stretch.len()];
-        let edits = &edits[places];
-        for (table, places) in group(0..edits.len(), |place| &edits[*place].table) {
-            let rank = |call: &usize| {
-                let statement = operation(*call);
-                let mentions = statement.access.as_ref().map(|access| &access.mentions);
-                let has_name = mentions.is_some_and(|names| names.contains(&bare_name(table)));
-                let is_spare = !with_edits.contains(call) && !statement.is_idle;
-                let is_opaque = !statement.change().is_direct();
-                (
-                    statement.writes,
-                    has_name,
-                    is_spare && is_opaque,
-                    is_spare,
-                    Some(*call) == previous,
-                )
-            };
-            let best_rank = between.iter().map(rank).max();
-            let mut likeliest = between.clone();
-            likeliest.retain(|call| Some(rank(call)) == best_rank);
-            let own_edits: Vec<_> = places.iter().map(|place| &edits[*place]).collect();
-            for (place, call) in places.into_iter().zip(in_order(history, &likeliest, &own_edits)) {
-                unnamed[place] = call;
+    let statements: Vec<_> =
+        statements.iter().map(|call| Statement::new(history, **call)).collect();
+    let mut writers = BTreeMap::<&str, Vec<usize>>::new();
+    let mut steps = Vec::<Vec<Path>>::new();
+    for edit in edits {
+        let earlier = steps.last().map_or(&[][..], Vec::as_slice);
+        let best = best_of(earlier).map_or(0, |place| earlier[place].statement);
+        let first =
+            best.saturating_sub(EARLIER_MAX).max(earlier.first().map_or(0, |path| path.statement));
+        let end = statements.len().min(best + LATER_MAX);
+        let own = writers.entry(&edit.table).or_insert_with(|| {
+            let places = 0..statements.len();
+            places.filter(|place| writes_table(statements[*place].operation, &edit.table)).collect()
+        });
+        // Any number of statements may have left no edit.
+        let next_writer = own.get(own.partition_point(|place| *place < end)).copied();
+        let paths = (first..end).chain(next_writer).map(|place| {
+            let is_target = own.binary_search(&place).is_ok();
+            let bonus = |is_first| if is_target && is_first { FIRST_OF_TARGET } else { 0 };
+            let ways = earlier.iter().enumerate().filter(|(_, path)| path.statement <= place);
+            let ways =
+                ways.map(|(previous, path)| (path.score + bonus(path.statement < place), previous));
+            let (score, previous) =
+                ways.rev().max_by_key(|(score, _)| *score).unwrap_or((bonus(true), 0));
+            Path {
+                statement: place,
+                score: score + statements[place].score(edit, is_target),
+                previous,
             }
-        }
-        authors.extend(unnamed);
+        });
+        let paths = paths.collect();
+        steps.push(paths);
+    }
+    let mut place = steps.last().and_then(|paths| best_of(paths)).unwrap_or(0);
+    let mut authors = vec![0; edits.len()];
+    for (author, paths) in authors.iter_mut().zip(&steps).rev() {
+        *author = statements[paths[place].statement].call;
+        place = paths[place].previous;
     }
     authors
+}
+
+/// Among equals it is the earliest, because a trigger's edit follows that of its statement.
+fn best_of(paths: &[Path]) -> Option<usize> {
+    (0..paths.len()).rev().max_by_key(|place| paths[*place].score)
+}
+
+pub(super) struct Statement<'a> {
+    history: &'a History,
+    call: usize,
+    operation: &'a Operation,
+    /// All that it has sent and received.
+    values: OnceCell<BTreeSet<&'a str>>,
+}
+
+impl<'a> Statement<'a> {
+    pub(super) fn new(history: &'a History, call: usize) -> Self {
+        Self { history, call, operation: &history.operations[call], values: OnceCell::new() }
+    }
+
+    fn score(&self, edit: &Edit, is_target: bool) -> usize {
+        let mentions = self.operation.access.as_ref().map(|access| &access.mentions);
+        let by_text = if is_target {
+            NAMES_TARGET
+        } else if mentions.is_some_and(|names| names.contains(&bare_name(&edit.table))) {
+            MENTIONS_TABLE
+        } else if self.operation.change().is_direct() {
+            0
+        } else {
+            MAY_WRITE_ANY_TABLE
+        };
+        by_text + self.score_of_values(edit)
+    }
+
+    /// By the key and the new values of an edit.
+    pub(super) fn score_of_values(&self, edit: &Edit) -> usize {
+        let own = self.values.get_or_init(|| {
+            let cells = self.history.cells()[self.call].iter();
+            let rows = cells.flat_map(|cells| {
+                cells.written.iter().chain(&cells.returned).chain([&cells.conditions])
+            });
+            rows.flatten().map(|cell| cell.value.as_str()).collect()
+        });
+        let is_new = |(column, value): &(&String, &Option<String>)| {
+            edit.before.as_ref().is_none_or(|before| before.get(*column) != Some(*value))
+        };
+        let values = edit.after.iter().flatten().filter(is_new).chain(&edit.key);
+        let values: BTreeSet<_> = values.filter_map(|(_, value)| value.as_deref()).collect();
+        let score = |value: &&str| {
+            if value.len() < TELLING_CHARS_MIN { SHORT_VALUE } else { TELLING_VALUE }
+        };
+        values.intersection(own).map(score).sum()
+    }
 }
 
 /// Whether a statement names a table as that of its write, and has counted a row.
@@ -89,51 +154,4 @@ pub(super) fn writes_table(statement: &Operation, path: &str) -> bool {
 pub(super) fn names_as_target(statement: &Operation, path: &str) -> bool {
     let access = statement.access.as_ref();
     access.is_some_and(|access| access.change.is_direct() && names_table(&access.collection, path))
-}
-
-/// Distributes the edits of one table over some statements. The result is empty if there are none.
-fn in_order(history: &History, statements: &[usize], edits: &[&Edit]) -> Vec<usize> {
-    match statements {
-        [] => return Vec::new(),
-        [only] => return vec![*only; edits.len()],
-        _ if statements.len() == edits.len() => return statements.to_vec(),
-        _ => {}
-    }
-    let mut authors = Vec::new();
-    let mut current = 0;
-    for (done, edit) in edits.iter().enumerate() {
-        let is_needed_later = done > 0 && edits.len() - done < statements.len() - current;
-        let expected = (current + usize::from(is_needed_later)).min(statements.len() - 1);
-        let candidates = current..statements.len().min(current + SKIPPED_MAX);
-        let best = candidates.max_by_key(|place| {
-            let count = shared_value_count(history, statements[*place], [*edit]);
-            (count, std::cmp::Reverse(place.abs_diff(expected)))
-        });
-        current = best.unwrap_or(current);
-        authors.push(statements[current]);
-    }
-    authors
-}
-
-/// How many keys and new values of some edits a statement has sent or received.
-pub(super) fn shared_value_count<'a>(
-    history: &History,
-    call: usize,
-    edits: impl IntoIterator<Item = &'a Edit>,
-) -> usize {
-    let Some(cells) = &history.cells()[call] else { return 0 };
-    let mut count = 0;
-    for edit in edits {
-        let is_new = |(column, value): &(&String, &Option<String>)| {
-            edit.before.as_ref().is_none_or(|before| before.get(*column) != Some(*value))
-        };
-        let values = edit.after.iter().flatten().filter(is_new).chain(&edit.key);
-        let values: BTreeSet<_> = values.filter_map(|(_, value)| value.as_ref()).collect();
-        // The rows of a bulk insertion would make this quadratic, and only its first ones show where it begins.
-        let rows =
-            cells.written.iter().take(SKIPPED_MAX).chain(cells.returned.iter().take(SKIPPED_MAX));
-        let own = rows.chain([&cells.conditions]).flatten().map(|cell| &cell.value);
-        count += own.filter(|value| values.contains(value)).collect::<BTreeSet<_>>().len();
-    }
-    count
 }

@@ -55,7 +55,7 @@ const START_LOG: &str = r#"
 psql=$1; shift
 "$@" -D "$DATA" -p 5432 -k /run -c log_min_messages=fatal -c synchronous_standby_names= &
 until grep -qs '^ready' "$DATA/postmaster.pid"; do kill -0 $! 2>/dev/null; sleep 0.02; done
-export PGOPTIONS='-c session_replication_role=replica -c default_transaction_read_only=off'
+export PGOPTIONS='-c session_replication_role=replica -c default_transaction_read_only=off -c statement_timeout=20s'
 run() { "$psql" -XqAt -h /run -U postgres "$@"; }
 [ -z "$WHOLE_ROWS" ] || run -c 'SELECT datname FROM pg_database WHERE datallowconn' | while IFS= read -r name; do
     echo "$WHOLE_ROWS" | PGDATABASE=$name run >/dev/null || true

@@ -54,6 +54,12 @@ pub(super) fn is_annotation(
             return !is_named && is_right(write);
         }
         let attempt = Attempt::of(reference, write);
+        let is_of_direct_statement =
+            write.call.is_some_and(|call| reference.operations[call].change().is_direct());
+        if write.is_secondary && is_of_direct_statement && !is_named {
+            // The log shows the work of a trigger beside that of its statement.
+            return attempt.earlier.iter().any(|other| other.call == write.call && is_right(other));
+        }
         let is_replaced = |other: &&RowWrite| other.access.change != Change::Add;
         attempt.request.is_some_and(Operation::has_idempotent_method)
             && (attempt.other_writes().any(is_right) || attempt.earlier.iter().any(is_replaced))
