@@ -25,5 +25,5 @@
 
 #[doc(inline)]
 pub use holdover_harness::plan::{
-    Class, Expected, Misfit, NOTHING, Plan, PlanError, SavedPlan, StartUps,
+    Class, Expected, FastForward, Misfit, NOTHING, Plan, PlanError, SavedPlan, StartUps,
 };

@@ -53,7 +53,7 @@ impl Jobs {
         Self(folder)
     }
 
-    /// A program that calls a stand-in, as a `job` or an MCP `adapter`.
+    /// A program that calls a stand-in, as a `job`, a late `batch` or an MCP `adapter`.
     fn biller(role: &str, settings: &str) -> Self {
         let settings = settings.replace(' ', "', '");
         let client = match role {
@@ -102,6 +102,40 @@ impl Jobs {
         let entry = fs::read_dir(self.0.path().join("seeds")).unwrap().next().unwrap();
         entry.unwrap().path().to_str().unwrap().into()
     }
+}
+
+#[test]
+fn a_fault_reaches_a_job_that_starts_in_the_night() {
+    require_python!();
+    let jumps = "all clocks jump ahead by";
+    let doubles = Jobs::biller("batch", "after=40000 retry=1");
+    doubles.run(ERROR_AT_STAND_IN, 1, &["FAILED effect-once", jumps]);
+    let plan = doubles.save(ERROR_AT_STAND_IN, 1);
+    doubles.expect(&["replay", &plan], 1, &["FAILED effect-once", jumps]);
+    Jobs::biller("batch", "after=40000 retry=1 keyed=1").run(ERROR_AT_STAND_IN, 0, &[]);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_quick_sweep_gives_a_slow_job_its_faults() {
+    require_python!();
+    for after in ["after=120", "after=86400"] {
+        let doubles = Jobs::biller("batch", &format!("{after} retry=1"));
+        doubles.expect(&["sweep", "--quick"], 1, &["effect-once", "POST /charges"]);
+    }
+    let keyed = Jobs::biller("batch", "after=120 retry=1 keyed=1");
+    keyed.expect(&["sweep", "--quick"], 0, &["HOLDS"]);
+}
+
+#[test]
+fn a_slow_job_whose_time_breaks_a_rule_is_named() {
+    require_python!();
+    let jobs = Jobs::biller("batch", "after=120 retry=1");
+    let rule = "[[rules]]\nname = 'early'\ncommand = ['bash', '-c', '[ $(date +%M) -lt 3 ]']\n";
+    jobs.edit("holdover.toml", "[clients.app]", &format!("{rule}[clients.app]"));
+    let output = holdover(jobs.0.path(), &["sweep", "--seeds", "1"]);
+    let words = text(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(words.contains("that skips to it breaks `early`"), "{words}");
 }
 
 #[test]

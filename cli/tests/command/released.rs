@@ -370,6 +370,15 @@ fn format_1_traces_lose_nothing() {
             (Trace::from_json("", &text).unwrap(), text.parse::<Value>().unwrap());
         assert_keeps_plan(trace.plan.as_ref().unwrap(), old["plan"].take(), name);
         old["plan"] = json!({});
+        if let Some(logs) = old["logs"].as_array_mut() {
+            let marks = logs.extract_if(.., |log| log["level"] == "RELEVANT");
+            let marks = marks.map(|log| json!([log["place"], log["host"], log["text"]]));
+            let kept = trace.marks.iter().map(|mark| json!([mark.place, mark.host, mark.remark]));
+            assert_eq!(kept.collect::<Vec<_>>(), marks.collect::<Vec<_>>(), "{name}");
+            if logs.is_empty() {
+                old.as_object_mut().unwrap().remove("logs");
+            }
+        }
         assert_keeps(&trace.to_json().parse().unwrap(), &old, name);
         assert_eq!(Trace::from_json("", &trace.to_json()).unwrap(), trace);
     }

@@ -75,6 +75,8 @@ pub struct History {
     pub changes: Vec<Arc<StoreChange>>,
     /// The servers whose changes are among those, each with whether they name every changed row and its author.
     pub(crate) streamed_hosts: BTreeMap<Arc<str>, bool>,
+    /// The writes that such a server has confirmed, and then lost when it stopped.
+    pub(crate) lost_writes: Vec<RowWrite>,
     /// The committed rows at the end. `None` if they were not read.
     pub(crate) tables: Option<Tables>,
     /// The answers to the reads, the keys and the files at the end. `None` if they were not read.
@@ -166,6 +168,7 @@ impl History {
             row_writes,
             changes,
             streamed_hosts: BTreeMap::new(),
+            lost_writes: Vec::new(),
             tables: None,
             read_ns: None,
             state: None,

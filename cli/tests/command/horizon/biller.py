@@ -60,6 +60,12 @@ def job():
             post(SETTINGS["hourly"], {"order": "subscription"})
 
 
+def batch():
+    time.sleep(int(SETTINGS["after"]))
+    bill("book")
+    threading.Event().wait()
+
+
 def respond(request):
     if request["method"] == "tools/list":
         return {"tools": [{"name": "create_charge", "inputSchema": ORDER}]}

@@ -165,6 +165,12 @@ impl MachineClock {
         self.stepped_ns = self.stepped_ns.saturating_add(by_us.saturating_mul(1_000));
     }
 
+    /// Moves both clocks forward at `now_ns`.
+    pub(super) fn fast_forward(&mut self, now_ns: u64, by_ns: u64) {
+        self.drift(now_ns, 0);
+        self.reading_ns += by_ns;
+    }
+
     /// Changes the rate of both clocks by `by_ppm`, starting at `now_ns`.
     pub(super) fn drift(&mut self, now_ns: u64, by_ppm: i64) {
         let reading_ns = self.oscillator_ns(now_ns);

@@ -58,6 +58,8 @@ pub(super) enum ScheduledEvent {
 pub(crate) struct Core {
     pub(super) seed: Seed,
     pub(super) now_ns: u64,
+    /// The time by which fast-forwards have put all clocks ahead of it.
+    pub(super) fast_forwarded_ns: u64,
     pub(super) queue: Queue<ScheduledEvent>,
     pub(super) hosts: Vec<Host>,
     pub(super) scheduler: Scheduler,
@@ -79,6 +81,7 @@ impl Core {
         Self {
             seed,
             now_ns: 0,
+            fast_forwarded_ns: 0,
             queue: Queue::new(),
             hosts: Vec::new(),
             scheduler: Scheduler::default(),

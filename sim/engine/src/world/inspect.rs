@@ -115,7 +115,8 @@ impl World {
     /// Returns the readings that any wall clock can have had so far.
     #[doc(hidden)]
     pub fn clock_range(&self) -> ClockRange {
-        clock_range(self.now(), self.faults_fired().into_iter().map(|fired| fired.fault))
+        let duration = self.now() + Duration::from_nanos(self.core.borrow().fast_forwarded_ns);
+        clock_range(duration, self.faults_fired().into_iter().map(|fired| fired.fault))
     }
 
     /// Returns the number of steps so far: queue entries processed plus host activations.

@@ -214,7 +214,7 @@ pub use shutdown::{exit, sigterm};
 pub use sight::Watches;
 pub use sight::{Sight, SightKind};
 #[doc(hidden)]
-pub use skip::Skip;
+pub use skip::{FastForwarded, Skip};
 #[doc(hidden)]
 pub use status::{HalfOpen, HostStatus, OpenConnection};
 #[doc(hidden)]

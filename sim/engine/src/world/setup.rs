@@ -191,7 +191,8 @@ impl World {
         let index = core.hosts.len();
         let addresses = core.network.add_host();
         let sockets = Sockets::new(addresses, self.config.capacity);
-        let host = Host::new(name, index, sockets, options.plain_timers);
+        let mut host = Host::new(name, index, sockets, options.plain_timers);
+        host.clock.fast_forward(0, core.fast_forwarded_ns);
         self.pulse.add_host(host.name.clone());
         core.hosts.push(host);
         core.scheduler.add_host();

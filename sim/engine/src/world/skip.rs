@@ -1,4 +1,7 @@
 //! Skipping time: all clocks advance together, and no host runs meanwhile.
+//!
+//! After a skip, the run is that much older. After a fast-forward only the hosts' clocks are, so the times of a plan's
+//! faults and the limits of its run need not allow for it.
 
 use std::time::Duration;
 
@@ -17,7 +20,32 @@ const RESTART_NS: u64 = 1_000_000_000;
 #[doc(hidden)]
 pub struct Skip;
 
+/// Shown to watchers for each host whose clocks [fast-forward](World::fast_forward) by this time.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct FastForwarded(pub Duration);
+
 impl World {
+    /// Moves the clocks of all hosts forward, also of those that are added later. Each host's overdue timers fire after
+    /// its `lag`, and a periodic one fires once.
+    #[doc(hidden)]
+    pub fn fast_forward(&mut self, by: Duration, lag: impl Fn(&str) -> Duration) {
+        let core = &mut *self.core.borrow_mut();
+        let (now_ns, by_ns) = (core.now_ns, nanoseconds(by));
+        core.fast_forwarded_ns += by_ns;
+        core.guest_settings.skipped_to_ns = Some(now_ns);
+        for (index, host) in core.hosts.iter_mut().enumerate() {
+            let what = &FastForwarded(by);
+            core.observers.see(&Sight::Shown { at_ns: now_ns, host: &host.name, what });
+            host.clock.fast_forward(now_ns, by_ns);
+            if host.timers.scheduled_ns.is_some() {
+                let due_ns = now_ns + nanoseconds(lag(&host.name));
+                host.timers.scheduled_ns = Some(due_ns);
+                core.queue.push(due_ns, ScheduledEvent::Timers { host: index });
+            }
+        }
+    }
+
     /// Advances to `to` since the start. A periodic timer fires once, however many periods have passed.
     /// Each host's overdue timers fire after its `lag`.
     #[doc(hidden)]

@@ -8,7 +8,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 
-use super::{Plan, QUIET_LINK, StartUps};
+use super::{FastForward, Plan, QUIET_LINK, StartUps};
 use crate::fault::PlannedFault;
 use crate::random::Seed;
 use crate::wire::WrittenFault;
@@ -45,6 +45,8 @@ pub(super) struct Draft {
     #[serde(default)]
     waits_for_jobs: bool,
     #[serde(default)]
+    fast_forwards: Vec<FastForward>,
+    #[serde(default)]
     work: Value,
     #[serde(default)]
     faults: Vec<Entry>,
@@ -62,6 +64,7 @@ impl From<Draft> for Plan {
             quiet_us: draft.quiet_us,
             isolated: draft.isolated,
             waits_for_jobs: draft.waits_for_jobs,
+            fast_forwards: draft.fast_forwards,
             work: draft.work,
             faults: draft.faults.into_iter().map(|Entry(planned)| planned).collect(),
         }

@@ -24,6 +24,7 @@ mod writer;
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -66,6 +67,9 @@ pub struct Plan<W = Value> {
     /// Whether faults continue after the clients have finished, even if the system declares no background jobs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_jobs: bool,
+    /// The waits for slow jobs that the run leaves out once its clients have finished, in order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fast_forwards: Vec<FastForward>,
     /// The Rust hosts that run in processes of their own, even if the system is not isolated.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub isolated: BTreeSet<String>,
@@ -74,6 +78,18 @@ pub struct Plan<W = Value> {
     /// The faults to inject.
     #[serde(default = "Vec::new")]
     pub faults: Vec<PlannedFault>,
+}
+
+/// A jump of all clocks to the time of a job that starts long after the clients, such as a nightly one.
+///
+/// The run's own time stands still, so the times of faults and reports do not include it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FastForward {
+    /// The time from the end of the clients, or from the previous jump.
+    pub after_us: u64,
+    /// The time by which the clocks move.
+    pub by_us: u64,
 }
 
 /// An error from running, reading or writing a plan.
@@ -235,6 +251,7 @@ impl<W> Plan<W> {
             quiet_us: None,
             isolated: BTreeSet::new(),
             waits_for_jobs: false,
+            fast_forwards: Vec::new(),
             work,
             faults: Vec::new(),
         }
@@ -252,10 +269,21 @@ impl<W> Plan<W> {
             start_ups,
             quiet_us,
             waits_for_jobs,
+            fast_forwards: self.fast_forwards.clone(),
             isolated: self.isolated.clone(),
             work,
             faults,
         }
+    }
+
+    /// The sum of its [fast-forwards](Self::fast_forwards).
+    pub(crate) fn fast_forwarded(&self) -> Duration {
+        self.fast_forwards.iter().map(|one| Duration::from_micros(one.by_us)).sum()
+    }
+
+    /// The time from the end of its clients to its last [fast-forward](Self::fast_forwards).
+    pub(crate) fn waits_us(&self) -> u64 {
+        self.fast_forwards.iter().map(|one| one.after_us).fold(0, u64::saturating_add)
     }
 }
 

@@ -439,6 +439,7 @@ mod tests {
             start_ups,
             quiet_us: Some(5),
             waits_for_jobs: true,
+            fast_forwards: vec![crate::plan::FastForward { after_us: 6, by_us: 7 }],
             faults,
             ..Plan::new(json!(1), 9)
         };

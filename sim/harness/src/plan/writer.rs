@@ -10,7 +10,7 @@ use toml::de::{DeTable, DeValue};
 use toml::ser::ValueSerializer;
 
 use super::provenance::Provenance;
-use super::{Expected, Plan, StartUps};
+use super::{Expected, FastForward, Plan, StartUps};
 use crate::random::Seed;
 use crate::rule::Explanation;
 use crate::world::{LinkProfile, Order};
@@ -32,6 +32,8 @@ struct Settings {
     quiet_us: Option<u64>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     waits_for_jobs: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    fast_forwards: Vec<FastForward>,
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     isolated: BTreeSet<String>,
     work: Value,
@@ -56,6 +58,7 @@ pub(super) fn plan(plan: &Plan) -> String {
         start_ups,
         quiet_us,
         waits_for_jobs,
+        fast_forwards,
         isolated,
         work,
         faults,
@@ -70,6 +73,7 @@ pub(super) fn plan(plan: &Plan) -> String {
         start_ups,
         quiet_us,
         waits_for_jobs,
+        fast_forwards,
         isolated,
         work,
     };

@@ -62,8 +62,9 @@ fn kinds_without_faults(
     plan: &Plan,
     pulse: &Pulse,
 ) -> Arc<BTreeSet<EventKind>> {
-    system.caches.logged_kinds.get(system.calibration_key(&plan.work), pulse, |pulse| {
-        let mut plan = Plan::new(plan.work.clone(), WORKLOAD_US);
+    system.caches.logged_kinds.get(system.calibration_key(plan), pulse, |pulse| {
+        let fast_forwards = plan.fast_forwards.clone();
+        let mut plan = Plan { fast_forwards, ..Plan::new(plan.work.clone(), WORKLOAD_US) };
         system.set_start_ups(&mut plan, StartUps::Unshared);
         let system = &system.without_verdict();
         let run = side_run(pulse, |prepare| run_with(system, &plan, prepare));

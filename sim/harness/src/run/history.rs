@@ -20,7 +20,7 @@ use crate::stand_in::deliveries::Deliveries;
 use crate::stand_in::sender::call_index;
 use crate::system::webhooks::WebhookSources;
 use crate::wire::{Call, ConnectionId, PacketThreads, Request, ResponseClass, site_role};
-use crate::world::{HostFacts, Sight, SightKind, Watches, World, nanoseconds};
+use crate::world::{FastForwarded, HostFacts, Sight, SightKind, Watches, World, nanoseconds};
 
 /// What a run's events and packets do not show.
 #[derive(Default)]
@@ -60,6 +60,9 @@ impl Sights {
             Sight::Shown { at_ns, host, what } => {
                 if let Some(Answered { unwatched: Some(write), .. }) = what.downcast_ref() {
                     self.unwatched.push((host.into(), at_ns, Write::clone(write)));
+                }
+                if let Some(FastForwarded(by)) = what.downcast_ref() {
+                    self.clocks.step(host, at_ns, (nanoseconds(*by) / 1_000).cast_signed());
                 }
                 self.deliveries.add(at_ns, host, what);
             }

@@ -105,6 +105,7 @@ impl ReferencePlan {
             order: if index.is_multiple_of(2) { Order::Uniform } else { Order::Race },
             link: LinkProfile { latency_us_min: latency_us_max / 10, latency_us_max },
             faults,
+            fast_forwards: plan.fast_forwards.clone(),
             ..Plan::new(plan.work.clone(), heal_at_us)
         };
         system.set_start_ups(&mut plan, StartUps::shared(seed));

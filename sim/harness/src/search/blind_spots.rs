@@ -56,6 +56,11 @@ pub(crate) enum BlindSpot {
         host: String,
     },
     SurvivingState(SurvivingState),
+    /// The fault-free run that jumps this far ahead to a job breaks this rule.
+    SlowJob {
+        after_s: u64,
+        rule: String,
+    },
     /// Each run has only one of this many tests.
     SeparateTests {
         count: usize,
@@ -115,6 +120,7 @@ impl BlindSpot {
             | Self::TestData { .. }
             | Self::UnwrittenDestination { .. }
             | Self::SurvivingState(_)
+            | Self::SlowJob { .. }
             | Self::SeparateTests { .. }
             | Self::FailingTests { .. }
             | Self::LocalTests { .. }
@@ -135,6 +141,7 @@ impl BlindSpot {
             Self::TestData { client, .. } => format!("own writes of {client}"),
             Self::UnwrittenDestination { host } => format!("no write to {host}"),
             Self::SurvivingState(_) => "state that outlives a run".into(),
+            Self::SlowJob { .. } => "slow job".into(),
             Self::SeparateTests { .. } => "races between tests".into(),
             Self::FailingTests { .. } => "tests that fail alone".into(),
             Self::LocalTests { .. } => "tests that reach no server".into(),
@@ -229,6 +236,11 @@ impl BlindSpot {
             Self::UnwrittenDestination { host } => format!(
                 "the destination {host} accepted no write while the workload ran, so no fault was aimed at \
                  one. Let a client wait for its work, or declare `background_jobs`."
+            ),
+            Self::SlowJob { after_s, rule } => format!(
+                "a job that starts within {} minutes after the clients got no faults, because the fault-free run \
+                 that skips to it breaks `{rule}`. Give the job a shorter period in the test.",
+                after_s / 60
             ),
             Self::SurvivingState(SurvivingState { host }) => {
                 let place = host.as_ref().map_or_default(|host| format!(", first on {host}"));

@@ -23,7 +23,9 @@ use crate::wire::{Capture, Exchange, Label, Labels, Request, ResponseClass, Runn
 use crate::world::guest::{
     LocalRequest, OutputLine, Ready, SeveralTasks, StopsAtOnce, Unmodelled, Upgradable,
 };
-use crate::world::{DiskFiles, Record, Sight, SigtermHandled, Skip, Tapped, World, nanoseconds};
+use crate::world::{
+    DiskFiles, FastForwarded, Record, Sight, SigtermHandled, Skip, Tapped, World, nanoseconds,
+};
 
 /// tokio parks until the slot of its earliest timer starts. Slots for timers of seconds are this wide.
 const TOKIO_SLOT: Duration = Duration::from_millis(4_096);
@@ -235,6 +237,8 @@ pub struct Census {
     /// The real duration of the run. Only estimates for the user may depend on it.
     pub(super) wall: Duration,
     pub(super) first_fault_us: Option<u64>,
+    /// The times of the plan's fast-forwards.
+    pub(super) fast_forwards_us: BTreeSet<u64>,
     /// The time of the workload's end or last event.
     pub(super) busy_until_us: u64,
     /// The time after which no fault can be injected, however late the plan heals.
@@ -639,6 +643,9 @@ impl Recording {
             }
             Sight::Shown { host, what, .. } if what.is::<Upgradable>() => {
                 self.census.upgradable.insert(host.to_owned());
+            }
+            Sight::Shown { at_ns, what, .. } if what.is::<FastForwarded>() => {
+                self.census.fast_forwards_us.insert(at_ns / 1_000);
             }
             Sight::Shown { host, what, .. } if what.is::<Ready>() => {
                 self.unready.remove(host);

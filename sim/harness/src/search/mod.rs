@@ -51,6 +51,7 @@ mod schedule;
 mod scheduler;
 mod shard;
 mod sites;
+pub(crate) mod slow_jobs;
 mod suite;
 mod survey;
 mod surviving_state;

@@ -23,7 +23,8 @@ impl Swarm {
     /// Applies one to three changes to `parent`, taking new faults and requests from `other`.
     /// `seed` determines the latencies.
     pub fn mutate(&self, parent: Plan, other: &Plan, seed: Seed, random: &mut ChaCha8Rng) -> Plan {
-        let mut plan = Plan { seed, ..parent };
+        // A fault that moves before a fast-forward would seem to last for all of it.
+        let mut plan = Plan { seed, fast_forwards: Vec::new(), ..parent };
         for _ in 0..between(random, 1, CHANGES_MAX) {
             self.change(&mut plan, other, random);
         }

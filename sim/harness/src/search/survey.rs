@@ -24,7 +24,7 @@ use super::suite::{Audience, Suite};
 use super::surviving_state::{Repeats, SurvivingState};
 use super::targets::{Observation, Observed, WAIT_US_MAX};
 use super::ways::Ways;
-use super::{isolation_trial, quiet, sites, upgrades};
+use super::{census, isolation_trial, quiet, sites, slow_jobs, upgrades};
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, Trigger};
 use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
@@ -161,10 +161,7 @@ impl Survey {
             survey.takeover_us = recovery_us.filter(|us| *us > 2 * survey.baseline.busy_until_us);
         }
         if has_core_faults && survey.hung.is_none() {
-            match scenarios::run(&survey.observed.system, &survey.baseline, hang_after) {
-                Ok(scenarios) => varied.extend(scenarios),
-                Err(hung) => survey.hung = Some(*hung),
-            }
+            survey.add_scenarios(&mut varied, hang_after);
         }
         // A cache that was made for these runs must not outlive them.
         survey.observed.system = system.clone();
@@ -195,6 +192,47 @@ impl Survey {
         Ok(survey)
     }
 
+    fn add_scenarios(&mut self, varied: &mut Vec<(Plan, Census)>, hang_after: Duration) {
+        match scenarios::run(&self.observed.system, &self.baseline, hang_after) {
+            Ok(scenarios) => {
+                varied.extend(scenarios);
+                let slow = self.run_slow_jobs(varied, hang_after);
+                varied.extend(slow);
+            }
+            Err(hung) => self.hung = Some(*hung),
+        }
+    }
+
+    /// The scenarios for the slow jobs of the workload that has the most kinds of step.
+    fn run_slow_jobs(
+        &mut self,
+        varied: &[(Plan, Census)],
+        hang_after: Duration,
+    ) -> Vec<(Plan, Census)> {
+        let system = &self.observed.system;
+        let simplest = system.simplest();
+        let drawn = self.drawn.iter().map(|(work, census)| (work, census));
+        let varied = varied.iter().map(|(plan, census)| (&plan.work, census));
+        let all = [(&simplest, &self.baseline)].into_iter().chain(drawn).chain(varied);
+        let breadth = |census: &Census| {
+            census.moments.iter().map(|one| census.likeness(one)).collect::<BTreeSet<_>>().len()
+        };
+        let broadest = all.rev().max_by_key(|(_, census)| (census.has_passed, breadth(census)));
+        let Some((work, usual)) = broadest else { return Vec::new() };
+        let mut scenarios = Vec::new();
+        for plan in slow_jobs::scenarios(system, &quiet(work.clone()), usual, hang_after) {
+            let Ok((run, census)) = census::within(system, &plan, hang_after) else { break };
+            if let Some(finding) = run.finding {
+                // Time alone may break a rule, as when a key expires.
+                let after_s = plan.fast_forwarded().as_secs();
+                self.blind_spots.push(BlindSpot::SlowJob { after_s, rule: finding.class().into() });
+                break;
+            }
+            scenarios.push((plan, census));
+        }
+        scenarios
+    }
+
     fn list_core_faults(
         &mut self,
         varied: &[(Plan, Census)],
@@ -205,7 +243,7 @@ impl Survey {
         let heal_at_us = self.profile().heal_at_us() + self.backoff_us();
         let scenario = |mut plan: Plan, census: &Census| {
             if census.has_passed {
-                plan.heal_at_us = heal_at_us;
+                plan.heal_at_us = heal_at_us + plan.waits_us();
                 system.set_quiet_us(&mut plan, self.quiet_us);
             }
             plan

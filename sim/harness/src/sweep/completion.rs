@@ -13,13 +13,16 @@ use crate::plan::handwritten::OPEN_HEAL_AT_US;
 use crate::plan::{DAY_US, Plan, PlanError, StartUps};
 use crate::policy::Policy;
 use crate::run::{Run, watchdog};
-use crate::search::{PROGRAM_WORKLOAD_US, quiet};
+use crate::search::{PROGRAM_WORKLOAD_US, quiet, slow_jobs};
 use crate::system::AnySystem;
 use crate::wire::listed::LocalSteps;
 use crate::wire::{Capture, KnownSites, Miss, When, WrittenFault, WrittenSite};
 use crate::world::nanoseconds;
 
 const SECOND_US: u64 = 1_000_000;
+
+/// A plan, and notes on the choices that its user may not expect.
+type Completed = (Plan, Vec<String>);
 
 /// Completes plans of one system.
 #[derive(Clone, Copy)]
@@ -53,11 +56,30 @@ pub(super) fn fill_workload(system: &AnySystem, plan: &mut Plan) {
 }
 
 impl Completer<'_> {
-    /// Resolves the faults that are given in words, and chooses a heal time if it is open. Also returns
-    /// notes on choices that the user may not expect.
-    pub(super) fn complete(self, draft: &Plan) -> Result<(Plan, Vec<String>), PlanError> {
+    /// Resolves the faults that are given in words, and chooses a heal time if it is open.
+    pub(super) fn complete(self, draft: &Plan) -> Result<Completed, PlanError> {
+        let problem = match self.resolve(draft)? {
+            Ok(completed) => return Ok(completed),
+            Err(problem) => problem,
+        };
+        if draft.fast_forwards.is_empty() {
+            let usual =
+                Plan { heal_at_us: PROGRAM_WORKLOAD_US, faults: Vec::new(), ..draft.clone() };
+            for Plan { fast_forwards, .. } in
+                slow_jobs::scenarios_of(self.system, &usual, self.hang_after)
+            {
+                if let Ok(completed) = self.resolve(&Plan { fast_forwards, ..draft.clone() })? {
+                    return Ok(completed);
+                }
+            }
+        }
+        Err(problem)
+    }
+
+    /// The inner error names a site that the runs lack, which a slow job may have.
+    fn resolve(self, draft: &Plan) -> Result<Result<Completed, PlanError>, PlanError> {
         let written: Vec<_> = draft.faults.iter().map(WrittenFault::of).collect();
-        let workload_us = self.check(draft, &written)?;
+        let workload_us = self.check(draft, &written)?.saturating_add(draft.waits_us());
         let is_open = draft.heal_at_us == OPEN_HEAL_AT_US;
         let heal_at_us = if is_open { workload_us } else { draft.heal_at_us };
         let mut plan = Plan { heal_at_us, faults: Vec::new(), ..draft.clone() };
@@ -112,7 +134,7 @@ impl Completer<'_> {
             pending.remove(next);
             (next, first_problem) = (0, None);
         }
-        first_problem.map_or(Ok((plan, notes)), Err)
+        Ok(first_problem.map_or(Ok((plan, notes)), Err))
     }
 
     /// Rejects what no run could accept. Returns the time that the workload gets without faults.

@@ -59,6 +59,12 @@ impl StoreChange {
         self.before.is_none() && self.after.is_none()
     }
 
+    /// Whether it is about one row, and says which. A stream may leave out the old values of a table without a key.
+    pub(crate) fn identifies_row(&self) -> bool {
+        let has_old_values = self.before.as_ref().is_none_or(|before| !before.is_empty());
+        !self.is_truncation() && (has_old_values || !self.key.is_empty())
+    }
+
     /// Whether it has only written the values that were there.
     pub fn is_void(&self) -> bool {
         self.before.is_some() && self.after.is_some() && self.updated_columns().next().is_none()

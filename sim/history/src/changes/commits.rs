@@ -110,12 +110,12 @@ fn spans(history: &History, host: &str) -> Vec<Span> {
         if !is_statement || call.peer_name() != Some(host) || call.request.is_none() {
             continue;
         }
-        let stop_ns = stops_ns.iter().copied().find(|stop_ns| *stop_ns >= arrived_ns);
-        let arrived_us = history.unix_us_on(host, arrived_ns);
-        let end_ns = call.answered_ns.or(stop_ns);
+        let next_stop = || stops_ns.iter().copied().find(|at_ns| *at_ns >= arrived_ns);
+        let began_us = history.unix_us_on(host, arrived_ns);
+        let end_ns = call.answered_ns.or_else(next_stop);
         let ended_us = end_ns.map_or(i64::MAX, |end_ns| history.unix_us_on(host, end_ns));
         // The clock may have been set back meanwhile.
-        let (from_us, until_us) = (arrived_us.min(ended_us), arrived_us.max(ended_us));
+        let (from_us, until_us) = (began_us.min(ended_us), began_us.max(ended_us));
         spans.push(Span { call: index, from_us, until_us });
     }
     spans

@@ -60,6 +60,8 @@ impl History {
             } else if suggested.is_indirect() {
                 vain_answers.insert(answer());
                 vain_calls.push(call);
+            } else if self.is_lost_at_stop(&stream.host, commits_ns[call], &changes) {
+                self.lost_writes.push(suggested);
             }
         }
         let mut fruitful_sites = BTreeSet::new();
@@ -78,16 +80,29 @@ impl History {
         }
         writes.sort_by_key(|write| (write.at_ns, write.call, write.is_secondary));
         self.row_writes = writes;
+        // What a migration does before the first request is no part of any work.
+        let start_ns = self.start_ns();
         let removes_tables = |call: &Operation| {
-            call.peer_name() == Some(&stream.host) && call.change() == Change::Clear
+            call.at_ns >= start_ns
+                && call.peer_name() == Some(&stream.host)
+                && call.change() == Change::Clear
         };
         let has_every_row = is_explained
             && stream.omitted_tables.is_empty()
-            && !changes.iter().any(|change| change.is_truncation())
+            && changes.iter().all(|change| change.at_ns < start_ns || change.identifies_row())
             && !self.operations.iter().any(removes_tables);
         self.streamed_hosts.insert(Arc::clone(&stream.host), has_every_row);
         self.changes.extend(changes.into_iter().filter(|change| !change.is_void()));
         self.changes.sort_by_key(|change| change.at_ns);
+    }
+
+    /// Whether a server has stopped after a commit, and has kept nothing from between the two.
+    fn is_lost_at_stop(&self, host: &str, commit_ns: u64, changes: &[Arc<StoreChange>]) -> bool {
+        let mut stops = self.stops_ns.get(host).into_iter().flatten();
+        let next = changes.get(changes.partition_point(|change| change.at_ns < commit_ns));
+        stops
+            .find(|stop_ns| **stop_ns >= commit_ns)
+            .is_some_and(|stop_ns| next.is_none_or(|next| next.at_ns > *stop_ns))
     }
 
     /// Whether [`changes`](Self::changes) has each row that the peer of a call has changed, with its author.
@@ -163,11 +178,14 @@ impl History {
             let columns: BTreeSet<_> =
                 changes.iter().flat_map(|one| one.updated_columns()).collect();
             access.fields.extend(columns.into_iter().cloned());
+            let is_secondary = !writes.is_empty();
+            let is_named = suggested.access.mentions.contains(&bare_name(path));
             writes.push(RowWrite {
                 table: access.collection.clone(),
                 access: access.into(),
                 changes,
-                is_secondary: !writes.is_empty(),
+                is_secondary,
+                is_triggered: is_secondary && !suggested.is_indirect() && !is_named,
                 ..suggested.clone()
             });
         }

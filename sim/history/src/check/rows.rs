@@ -228,9 +228,10 @@ fn rule_of(breach: &RowBreach) -> DefaultRule {
         | RowBreach::Renumbered
         | RowBreach::HalfMade
         | RowBreach::Unexplained => DefaultRule::SameData,
-        RowBreach::Unfinished(_) | RowBreach::Bystander | RowBreach::GivenUp => {
-            DefaultRule::WorkFinishes
-        }
+        RowBreach::Unfinished(_)
+        | RowBreach::LostCommit
+        | RowBreach::Bystander
+        | RowBreach::GivenUp => DefaultRule::WorkFinishes,
         RowBreach::Unrecorded(_) | RowBreach::Unfounded(_) | RowBreach::Uncompensated(_) => {
             DefaultRule::EffectRecorded
         }

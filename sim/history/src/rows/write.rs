@@ -42,6 +42,8 @@ pub struct RowWrite {
     pub(crate) changes: Vec<Arc<StoreChange>>,
     /// Whether the previous write has the same statement, and another table.
     pub(crate) is_secondary: bool,
+    /// Whether its statement writes another table and does not name this one, as with a trigger or a cascade.
+    pub(crate) is_triggered: bool,
 }
 
 impl RowWrite {
@@ -67,6 +69,7 @@ impl RowWrite {
             thread: call.thread,
             changes: Vec::new(),
             is_secondary: false,
+            is_triggered: false,
         })
     }
 
@@ -231,6 +234,7 @@ fn file_write(commit: Commit<'_>, table: &Table, old: Option<&Row>, new: Option<
         thread: commit.thread,
         changes: vec![logged.into()],
         is_secondary: false,
+        is_triggered: false,
     }
 }
 

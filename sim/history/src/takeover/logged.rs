@@ -34,7 +34,7 @@ impl OldAttempt<'_> {
             let (_, last, call) = versions[versions.len() - 1];
             let Some(table) = table_of(first, run) else { continue };
             let mut old = first.before.clone();
-            if let Some(old) = &mut old {
+            if let Some(old) = old.as_mut().filter(|old| old.len() < table.columns.len()) {
                 for (column, value) in stored_row(first, before).unwrap_or_default() {
                     old.entry(column).or_insert(value);
                 }

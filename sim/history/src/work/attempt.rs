@@ -34,8 +34,10 @@ impl<'a> Attempt<'a> {
             !std::ptr::eq(*other, write)
                 && (write.call.is_none() || other.call != write.call || other.table != write.table)
         };
-        let earlier = writes.by_ref().take_while(is_other).collect();
-        let later = writes.collect();
+        // A trigger only follows from a write, and is no work beside it.
+        let is_work = |other: &&RowWrite| !other.is_triggered;
+        let earlier = writes.by_ref().take_while(is_other).filter(is_work).collect();
+        let later = writes.filter(is_work).collect();
         let writes_to = |kind: HostKind| {
             members.iter().filter_map(|act| history.operations.get(*act)).any(|call| {
                 call.kind == Kind::Call

@@ -1,10 +1,11 @@
 //! PostgreSQL says what each statement has changed, whatever its text and its row count suggest.
 
+use holdover::plan::SavedPlan;
 use holdover::prelude::*;
 use holdover::report::{Page, terminal};
 use holdover::system::AnySystem;
 use holdover_harness::report::{explanation, html};
-use holdover_harness::sweep::Shown;
+use holdover_harness::sweep::{Shown, replay};
 use holdover_harness::trace::Trace;
 
 use crate::comparison::{add_shop, query, with_lost_response};
@@ -16,6 +17,24 @@ const SCHEMA: &str = "CREATE TABLE accounts (name text PRIMARY KEY, cents int, p
     CREATE VIEW open_accounts AS SELECT * FROM accounts WHERE cents >= 0;
     CREATE FUNCTION deposit(text) RETURNS void LANGUAGE sql AS
         $$ UPDATE accounts SET cents = cents + 25, password = password || 'x' WHERE name = $1 $$";
+
+/// Each table that a statement names has a trigger, which writes its row or another table.
+const TRIGGERS: &str = "CREATE TABLE posts (name text PRIMARY KEY, likes int, version int);
+    CREATE TABLE work_log (id serial PRIMARY KEY, name text, task text);
+    CREATE TABLE people (name text PRIMARY KEY, is_active bool, bio text);
+    CREATE TABLE teams (name text PRIMARY KEY, version int);
+    INSERT INTO posts VALUES ('anna', 10, 3), ('ben', 10, 3);
+    INSERT INTO people VALUES ('anna', false, ''), ('ben', false, '');
+    INSERT INTO teams VALUES ('anna', 5), ('ben', 5);
+    CREATE FUNCTION revise() RETURNS trigger LANGUAGE plpgsql AS
+        $$ BEGIN NEW.version = OLD.version + 1; RETURN NEW; END $$;
+    CREATE FUNCTION activate() RETURNS trigger LANGUAGE plpgsql AS
+        $$ BEGIN UPDATE people SET is_active = true WHERE name = NEW.name; RETURN NULL; END $$;
+    CREATE FUNCTION revise_team() RETURNS trigger LANGUAGE plpgsql AS
+        $$ BEGIN UPDATE teams SET version = version + 1 WHERE name = NEW.name; RETURN NULL; END $$;
+    CREATE TRIGGER revise BEFORE UPDATE ON posts FOR EACH ROW EXECUTE FUNCTION revise();
+    CREATE TRIGGER activate AFTER INSERT ON work_log FOR EACH ROW EXECUTE FUNCTION activate();
+    CREATE TRIGGER revise AFTER UPDATE OF bio ON people FOR EACH ROW EXECUTE FUNCTION revise_team()";
 
 /// A shop that sends one statement for each order. `NAME` is the buyer.
 fn shop(server: Postgres, statement: &'static str) -> Closure {
@@ -55,6 +74,41 @@ fn a_deposit_through_a_view_is_doubled() {
     for (statement, expected) in [(doubles, "same-data"), (once, "none")] {
         let shown = with_lost_response(shop(Postgres::new(), statement), "UPDATE open_accounts");
         assert_eq!(shown.found(), expected);
+    }
+}
+
+#[test]
+fn a_trigger_neither_excuses_a_doubled_write_nor_fails_a_repeatable_one() {
+    if is_skipped() {
+        return;
+    }
+    for (statement, site, expected) in [
+        ("UPDATE posts SET likes = likes + 1 WHERE name = NAME", "UPDATE posts", "same-data"),
+        (
+            "INSERT INTO work_log (name, task) VALUES (NAME, 'sweep')",
+            "INSERT work_log",
+            "same-data",
+        ),
+        ("UPDATE people SET bio = 'new here' WHERE name = NAME", "UPDATE people", "none"),
+    ] {
+        let shown = with_lost_response(shop(Postgres::new().init_sql(TRIGGERS), statement), site);
+        assert_eq!(shown.found(), expected, "{statement}");
+    }
+}
+
+#[test]
+fn a_confirmed_commit_that_a_crash_loses_is_named() {
+    if is_skipped() {
+        return;
+    }
+    let plan = "system = 'shop'\nplan.faults = ['crash db, restart after 1s at 100ms']";
+    for (setting, expected) in [("off", "work-finishes"), ("on", "none")] {
+        let server = Postgres::new().setting("synchronous_commit", setting);
+        let shop = || shop(server.clone(), "INSERT INTO accounts VALUES (NAME || '-savings', 900)");
+        let shown = replay(&shop().into(), SavedPlan::from_toml("plan", plan).unwrap()).unwrap();
+        assert_eq!(shown.found(), expected);
+        let is_named = report(shop(), &shown).contains("although its commit was confirmed");
+        assert_eq!(is_named, setting == "off");
     }
 }
 

@@ -86,6 +86,9 @@ impl RowWording<'_> {
             RowBreach::Unfinished(_) => {
                 format!("the work on {place} stopped, and nothing reported a failure")
             }
+            RowBreach::LostCommit => {
+                format!("{place} has lost a write in a crash, although its commit was confirmed")
+            }
             RowBreach::HalfMade => format!("a request stays half done, and {place} lacks its part"),
             RowBreach::Bystander => {
                 format!("the work on {place} stopped, and only another row records a failure")
@@ -145,6 +148,10 @@ impl RowWording<'_> {
             }
             RowBreach::Renumbered => "Take ids from a stored sequence, or make them random.",
             RowBreach::Unexplained => "Make the result independent of the order in which the writes land.",
+            RowBreach::LostCommit => {
+                "Let the server confirm a commit only once it is on the disk. In PostgreSQL, leave `fsync` and \
+                 `synchronous_commit` on."
+            }
             RowBreach::HalfMade => "",
             RowBreach::Unfinished(_) => stop_remedy.unwrap_or(
                 "Make these writes in one transaction, or store that the rest is due and resume it after a restart.",

@@ -9,13 +9,10 @@ use std::time::Duration;
 
 use holdover_history::check::NotJudged;
 
-use super::{Execution, RESPONSE};
+use super::Execution;
 use crate::rule::Rules;
 use crate::run::Finding;
 use crate::system::references::Skip;
-
-/// The longest wait for the hosts to come to rest before a skip.
-const REST_MAX: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
 pub(in crate::run) struct Interludes {
@@ -37,10 +34,7 @@ impl Execution<'_> {
         self.interludes.skips.push(skip);
         let paused = || (self.runner.rules.take(), self.world.records().len());
         self.interludes.paused_rules.get_or_insert_with(paused);
-        let deadline = self.world.now() + REST_MAX;
-        while !self.world.is_at_rest() && self.world.now() < deadline {
-            self.advance(|world| world.wait_for(RESPONSE))?;
-        }
+        self.wait_for_rest()?;
         self.skip_to(self.world.now() + Duration::from_nanos(skip.by_ns))
     }
 

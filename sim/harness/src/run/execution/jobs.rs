@@ -12,6 +12,7 @@ use crate::world::nanoseconds;
 impl Execution<'_> {
     pub(in crate::run) fn has_jobs(&self) -> bool {
         self.plan.waits_for_jobs
+            || !self.plan.fast_forwards.is_empty()
             || self.system.has_background_jobs(&self.plan.work)
             || *self.has_seen_jobs.get_or_init(|| self.sees_jobs())
     }

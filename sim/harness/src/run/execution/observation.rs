@@ -94,6 +94,7 @@ impl<'a> Execution<'a> {
         recipe: &ReferencePlan,
         observation: &mut Observation,
     ) -> Result<(), Finding> {
+        self.fast_forward()?;
         let result = recipe.skips.iter().try_for_each(|skip| self.skip(*skip)).and_then(|()| {
             let wait = recipe.wait.max(recipe.until.saturating_sub(self.world.now()));
             self.advance(|world| world.wait_for(wait))

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::Execution;
 use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::plan::FastForward;
 use crate::run::Finding;
 use crate::run::timetable::{Start, Timetable};
 use crate::world::nanoseconds;
@@ -13,6 +14,9 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The time that a host needs to respond when it wakes.
 pub(in crate::run) const RESPONSE: Duration = Duration::from_millis(5);
+
+/// The longest wait for the hosts to come to rest before a skip.
+const REST_MAX: Duration = Duration::from_secs(2);
 
 impl Execution<'_> {
     /// Runs the workload up to a timetable, and then to its end.
@@ -53,11 +57,36 @@ impl Execution<'_> {
         self.advance(|world| world.run_until_true(deadline, |world| !world.has_lingering_faults()))
     }
 
-    /// Skips to a time. Servers wake first, so that the response to a long poll arrives before its caller times out.
     pub(in crate::run) fn skip_to(&mut self, to: Duration) -> Result<(), Finding> {
+        let lag = self.lag();
+        self.advance(|world| world.skip_to(to, lag))
+    }
+
+    /// Makes the plan's fast-forwards. Call this once the clients have finished.
+    pub(super) fn fast_forward(&mut self) -> Result<(), Finding> {
+        for FastForward { after_us, by_us } in &self.plan.fast_forwards {
+            self.advance(|world| world.wait_for(Duration::from_micros(*after_us)))?;
+            self.wait_for_rest()?;
+            let lag = self.lag();
+            self.world.fast_forward(Duration::from_micros(*by_us), lag);
+        }
+        Ok(())
+    }
+
+    /// The delay of each host after skipped time. Servers wake first, so that the response to a long poll arrives before
+    /// its caller times out.
+    fn lag(&self) -> impl Fn(&str) -> Duration + use<> {
         let hop = self.hop();
         let tiers = self.routine.borrow().tiers();
-        self.advance(|world| world.skip_to(to, |host| hop * tiers.get(host).copied().unwrap_or(0)))
+        move |host| hop * tiers.get(host).copied().unwrap_or(0)
+    }
+
+    pub(super) fn wait_for_rest(&mut self) -> Result<(), Finding> {
+        let deadline = self.world.now() + REST_MAX;
+        while !self.world.is_at_rest() && self.world.now() < deadline {
+            self.advance(|world| world.wait_for(RESPONSE))?;
+        }
+        Ok(())
     }
 
     /// The time that a request takes to arrive and to be answered.

@@ -44,6 +44,10 @@ impl Execution<'_> {
         }
         self.settled_at = self.world.now();
         let mut finished_at = None;
+        if !is_reference && !plan.fast_forwards.is_empty() {
+            self.settle_clients(self.world.now().saturating_add(self.settles_within))?;
+            self.fast_forward()?;
+        }
         let mut is_quiet = false;
         // A reference has a wait of its own, in which its harmless faults may still be injected.
         let ends_early =

@@ -35,7 +35,8 @@ pub(super) struct Sighting {
 
 /// The fault-free run of a workload. Jobs that outlast their clients get a quarter of a minute.
 fn fault_free(plan: &Plan) -> Plan {
-    Plan::new(plan.work.clone(), 15_000_000)
+    let fast_forwards = plan.fast_forwards.clone();
+    Plan { fast_forwards, ..Plan::new(plan.work.clone(), 15_000_000 + plan.waits_us()) }
 }
 
 /// Runs a plan up to the point from which it would look ahead, and continues with `then`.
@@ -64,7 +65,7 @@ pub(in crate::run) fn lasting_history(
 /// A plan's workload without faults, taken past any run's horizon.
 fn control(system: &AnySystem, plan: &Plan, pulse: &Pulse, checks_state: bool) -> Arc<Control> {
     let plan = &fault_free(plan);
-    let key = format!("{checks_state} {}", system.calibration_key(&plan.work));
+    let key = format!("{checks_state} {}", system.calibration_key(plan));
     system.horizon().controls.get(key, pulse, |pulse| {
         let _chore = system.chores().begin(Chore::Reference);
         continue_run((system, plan), pulse, |skipper| skipper.into_control(checks_state))
@@ -190,7 +191,7 @@ impl Skipper<'_, '_> {
             until,
             latest: until,
         };
-        let workload = system.calibration_key(&plan.work);
+        let workload = system.calibration_key(plan);
         let key = format!("{rule} {site:?} {source:?} {:?} {until:?} {workload}", expiry(symptom));
         *system.horizon().reruns.get(key, &self.trial.execution.world.pulse(), |pulse| {
             continue_run((system, plan), pulse, |skipper| Pacer::run(skipper, &search))

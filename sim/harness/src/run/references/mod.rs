@@ -148,7 +148,7 @@ impl<'a> References<'a> {
 
     /// What the workload's whole references have in common.
     pub(super) fn baseline(&self) -> Arc<Baseline> {
-        let workload = self.system.calibration_key(&self.plan.work);
+        let workload = self.system.calibration_key(self.plan);
         let key = format!("{:?} {:?} {workload}", self.wait, self.cleanup);
         self.system.caches.references.baselines.get(key, &self.pulse, |pulse| {
             let observations =
@@ -211,7 +211,7 @@ pub(super) fn observe(
         let timetable = Some(Timetable::ending_before(stop_ns));
         return observe(system, &ReferencePlan { timetable, has_outputs: false, ..uncut }, pulse);
     }
-    let key = format!("{} {recipe:?}", system.calibration_key(&recipe.plan.work));
+    let key = format!("{} {recipe:?}", system.calibration_key(&recipe.plan));
     system.caches.references.observations.get(key, pulse, |pulse| {
         let _chore = system.chores().begin(Chore::Reference);
         let system =
@@ -289,8 +289,9 @@ fn make<T: Send>(
                 observation.records = records;
             }
             Ok((run, _)) => {
+                let duration = run.simulated + plan.fast_forwarded();
                 observation.outputs =
-                    Some((outputs, ClockRange::shifted(recipe.clock_step_us, run.simulated)));
+                    Some((outputs, ClockRange::shifted(recipe.clock_step_us, duration)));
                 observation.records = run.records;
             }
             Err(error) => observation.failure = Some(error.to_string()),

@@ -29,7 +29,7 @@ impl References<'_> {
         rules: &[String],
         settles_within: Duration,
     ) -> Arc<Calibration> {
-        self.system.calibration(&self.plan.work, &self.pulse, |pulse| {
+        self.system.calibration(self.plan, &self.pulse, |pulse| {
             calibrate(self, rules, LONG_WAIT.min(settles_within), pulse)
         })
     }

@@ -96,7 +96,7 @@ pub(super) fn of(
     timers: Timers,
 ) -> Result<Arc<Rehearsal>, NotJudged> {
     let References { system, pulse, .. } = references;
-    let workload = system.calibration_key(&scene.recipe.plan.work);
+    let workload = system.calibration_key(&scene.recipe.plan);
     let key = format!(
         "{workload} {:?} {stall:?} {timers:?} {:?}",
         scene.recipe,

@@ -529,7 +529,7 @@ impl check::References for View<'_, '_> {
         let triggers = request_triggers(run, &self.execution.borrow().triage.anchors());
         let all = triggers.iter().map(|(call, trigger)| (trigger, requests.contains(call)));
         let denials = denial::faults(&all.collect::<Vec<_>>());
-        let key = format!("{} {plan:?} {denials:?}", system.calibration_key(&plan.work));
+        let key = format!("{} {plan:?} {denials:?}", system.calibration_key(plan));
         *system.caches.references.isolations.get(key, pulse, |pulse| {
             let system = &system.looking_ahead(LookAhead::ForRecovery);
             let finding = side_run(pulse, |prepare| {

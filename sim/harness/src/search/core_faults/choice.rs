@@ -4,7 +4,7 @@
 //! has them under `POST /pay` and under `POST /refund`. Of the tests in which a fault is equally promising, the
 //! cheapest gets it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::catalogue::{Cell, CoreFault};
 use super::outcome::StepKind;
@@ -34,6 +34,10 @@ pub(super) struct Options {
     choices: BTreeMap<(SiteKey, CoreFault), BTreeMap<Option<Entry>, Vec<Choice>>>,
     scenario: usize,
     test: TestCost,
+    /// The time before which the scenario gets no fault.
+    from_us: u64,
+    /// The sites at which it gets none.
+    spared: BTreeSet<SiteKey>,
 }
 
 impl Options {
@@ -41,9 +45,25 @@ impl Options {
     pub(super) fn begin_scenario(&mut self, scenario: usize, test: TestCost) {
         self.scenario = scenario;
         self.test = test;
+        (self.from_us, self.spared) = Default::default();
+    }
+
+    /// Limits the scenario to the steps of a slow job that starts at `from_us`. Earlier scenarios have the `usual` sites.
+    pub(super) fn limit_to_slow_job(&mut self, from_us: u64, usual: BTreeSet<SiteKey>) {
+        (self.from_us, self.spared) = (from_us, usual);
+    }
+
+    pub(super) fn takes(&self, occurrence: &Occurrence<'_>) -> bool {
+        let is_poll_after_jump = self.from_us > 0 && occurrence.is_idle();
+        occurrence.site.at_us >= self.from_us
+            && !is_poll_after_jump
+            && !self.spared.contains(&occurrence.key)
     }
 
     pub(super) fn add(&mut self, occurrence: &Occurrence<'_>, cell: Cell) {
+        if !self.takes(occurrence) || cell.at_us < self.from_us {
+            return;
+        }
         let by_entry = self.choices.entry((occurrence.key.clone(), cell.kind)).or_default();
         by_entry.entry(occurrence.entry.clone()).or_default().push(Choice {
             scenario: self.scenario,

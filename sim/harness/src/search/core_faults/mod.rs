@@ -149,6 +149,10 @@ impl CoreFaults {
                 (census.steps, scenario)
             });
             options.begin_scenario(scenario, test);
+            if let Some(from_us) = census.fast_forwards_us.last() {
+                let usual = core.sites.iter().filter(|(_, count)| **count > 0);
+                options.limit_to_slow_job(*from_us, usual.map(|(key, _)| key.clone()).collect());
+            }
             timed.extend(providers::cells(&all, &system.stand_ins(), &catalogue.environment));
             timed.extend(unfinished::cells(&all, catalogue));
             timed.extend(session_locks::cells(&all, catalogue));
@@ -162,6 +166,7 @@ impl CoreFaults {
                     options.add(other.1, cell);
                 }
             }
+            all.retain(|occurrence| options.takes(occurrence));
             let distinct = site::distinct(all.into_iter().inspect(|occurrence| {
                 *counts.entry(occurrence.key.clone()).or_insert(0) +=
                     usize::from(!occurrence.is_idle());

@@ -26,7 +26,11 @@ impl AnySystem {
         let is_written =
             |planned: &&PlannedFault| matches!(planned.trigger, Trigger::Written { .. });
         let times = [("heal_at_us", plan.heal_at_us), ("link.latency_us_max", latency_us_max)];
-        if let Some((field, us)) = times.into_iter().find(|(_, us)| *us > DAY_US) {
+        let waits = [("fast_forwards.after_us", plan.waits_us())];
+        let jumps = plan.fast_forwards.iter().map(|one| ("fast_forwards.by_us", one.by_us));
+        if let Some((field, us)) =
+            times.into_iter().chain(waits).chain(jumps).find(|(_, us)| *us > DAY_US)
+        {
             return Err(PlanError::TooLong { field, us });
         }
         if let Some(PlannedFault { trigger, fault }) = plan.faults.iter().find(is_written) {

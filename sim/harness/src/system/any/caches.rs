@@ -91,29 +91,31 @@ impl AnySystem {
     /// The fault-free results of a workload, which `make` provides the first time.
     pub(crate) fn calibration(
         &self,
-        work: &Value,
+        plan: &Plan,
         pulse: &Pulse,
         make: impl FnOnce(&Pulse) -> Calibration,
     ) -> Arc<Calibration> {
-        self.caches.calibrations.get(self.calibration_key(work), pulse, make)
+        self.caches.calibrations.get(self.calibration_key(plan), pulse, make)
     }
 
     /// Says what the rules that compare results have ignored, or why they compared nothing.
     #[doc(hidden)]
     pub fn comparison_notes(&self) -> Vec<String> {
-        let notes = self.caches.calibrations.notes(|| self.calibration_key(&self.simplest()));
+        let notes =
+            self.caches.calibrations.notes(|| self.calibration_key(&Plan::new(self.simplest(), 0)));
         notes.into_iter().map(|note| note.text).collect()
     }
 
     /// The rules that could not compare their results, each with the note that says why.
     #[doc(hidden)]
     pub fn comparison_gaps(&self) -> Vec<(String, String)> {
-        let notes = self.caches.calibrations.notes(|| self.calibration_key(&self.simplest()));
+        let notes =
+            self.caches.calibrations.notes(|| self.calibration_key(&Plan::new(self.simplest(), 0)));
         notes.into_iter().filter_map(|note| Some((note.unchecked?, note.text))).collect()
     }
 
-    /// Identifies the fault-free runs of a workload.
-    pub(crate) fn calibration_key(&self, work: &Value) -> String {
-        format!("{:?} {} {work}", self.isolation, self.shares_boots)
+    /// Identifies the fault-free runs of a plan's workload.
+    pub(crate) fn calibration_key(&self, Plan { work, fast_forwards, .. }: &Plan) -> String {
+        format!("{:?} {} {work} {fast_forwards:?}", self.isolation, self.shares_boots)
     }
 }

@@ -38,6 +38,11 @@ impl AnySystem {
             let hosts = holdover_events::text::one_line(&hosts.join(", "));
             let _ = writeln!(description, "in processes of their own: {hosts}");
         }
+        if !plan.fast_forwards.is_empty() {
+            let jumps = plan.fast_forwards.iter().map(|one| Microseconds(one.by_us).to_string());
+            let jumps = jumps.collect::<Vec<_>>().join(", then by ");
+            let _ = writeln!(description, "after the clients, all clocks jump ahead by {jumps}");
+        }
         let work = self.erased.tell(work).unwrap_or_else(|| by_fields(work, &self.fixed()));
         description.push_str(&work);
         if !work.is_empty() && !work.ends_with('\n') {

@@ -91,10 +91,9 @@ impl Follower {
                 update.after.push(followed.whole());
                 continue;
             };
-            // The rows of an altered table get its present columns, so that they do not all differ.
-            let [before, after] =
-                [(&earlier.tree, &followed.tree), (&followed.tree, &earlier.tree)]
-                    .map(|(own, other)| followed.with_rows(own.records_apart_from(other)));
+            let before = earlier.with_rows(earlier.tree.records_apart_from(&followed.tree));
+            let before = storage.definition.with_present_columns(before);
+            let after = followed.with_rows(followed.tree.records_apart_from(&earlier.tree));
             if before.rows != after.rows {
                 update.before.push(before);
                 update.after.push(after);

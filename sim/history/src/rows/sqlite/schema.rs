@@ -1,6 +1,6 @@
 //! The columns of a table, which a database keeps only as its `CREATE TABLE` statement.
 
-use crate::rows::table::{Column, Row};
+use crate::rows::table::{Column, Row, Table};
 
 const CONSTRAINTS: [&str; 5] = ["CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN"];
 
@@ -99,6 +99,23 @@ impl Definition {
             row[*place] = if is_row_id { row_id.map(|id| id.to_string()) } else { value };
         }
         row
+    }
+
+    /// An earlier version of an altered table, in a form in which its rows do not all differ. A new column has its default.
+    pub(super) fn with_present_columns(&self, mut table: Table) -> Table {
+        if table.columns == self.columns {
+            return table;
+        }
+        let old_place =
+            |column: &Column| table.columns.iter().position(|old| old.name == column.name);
+        let places: Vec<_> = self.columns.iter().map(old_place).collect();
+        for row in &mut table.rows {
+            let sources = places.iter().zip(&self.defaults);
+            *row = sources
+                .map(|(place, default)| place.map_or(default, |place| &row[place]).clone())
+                .collect();
+        }
+        Table { columns: self.columns.clone(), ..table }
     }
 }
 

@@ -126,6 +126,25 @@ fn a_record_that_is_older_than_a_column_has_its_default() {
 }
 
 #[test]
+fn altering_a_table_changes_no_row() {
+    let database = Database::new(
+        "CREATE TABLE users (name text PRIMARY KEY, password text, city text);
+        INSERT INTO users VALUES ('ann', 'hunter2', 'Oslo')",
+    );
+    let mut follower = Follower::new("app".into(), "app.db".into());
+    let mut advance = || {
+        let [main, log, journal] = &database.bytes();
+        follower.advance(Files { main, log, journal }).unwrap()
+    };
+    advance();
+    for change in ["DROP COLUMN password", "ADD COLUMN cents DEFAULT 0", "RENAME city TO town"] {
+        database.connection.execute_batch(&format!("ALTER TABLE users {change}")).unwrap();
+        let Update { before, after } = advance();
+        assert!(before.is_empty() && after.is_empty(), "{change}: {before:?}");
+    }
+}
+
+#[test]
 fn a_virtual_table_is_read_or_named_and_hides_no_other() {
     let database = Database::new(
         "CREATE VIRTUAL TABLE v5 USING FTS5(tokenize = 'porter', title, content UNINDEXED);

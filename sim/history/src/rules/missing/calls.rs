@@ -45,9 +45,7 @@ pub(crate) fn covers(
 }
 
 fn history_of(writes: Vec<OutsideWrite>) -> History {
-    let mut history = History::default();
-    history.writes = writes;
-    history
+    History { writes, ..History::default() }
 }
 
 /// It has no operations, so its writes are its acts.

@@ -54,10 +54,7 @@ pub(super) fn is_annotation(
             return !is_named && is_right(write);
         }
         let attempt = Attempt::of(reference, write);
-        let is_of_direct_statement =
-            write.call.is_some_and(|call| reference.operations[call].change().is_direct());
-        if write.is_secondary && is_of_direct_statement && !is_named {
-            // The log shows the work of a trigger beside that of its statement.
+        if write.is_triggered && !is_named {
             return attempt.earlier.iter().any(|other| other.call == write.call && is_right(other));
         }
         let is_replaced = |other: &&RowWrite| other.access.change != Change::Add;
@@ -75,13 +72,20 @@ pub(super) fn is_beside_other_work(
     reference: &History,
     claims: &Claims,
 ) -> bool {
+    let statement = write.call.and_then(|call| reference.operations[call].access.as_ref());
+    let is_of_function = statement.is_some_and(|access| !access.change.is_direct());
+    // A trigger may set further columns of the row, which are not what the statement is for.
+    let access = statement.filter(|_| !is_of_function && !write.is_secondary);
+    let fields = &access.unwrap_or(&write.access).fields;
     let sets_other_data = row.own.iter().flatten().any(|(other, value)| {
         other.name != column
-            && write.access.fields.iter().any(|field| field.eq_ignore_ascii_case(&other.name))
+            && fields.iter().any(|field| field.eq_ignore_ascii_case(&other.name))
             && value.as_deref().and_then(day_of).is_none()
     });
     let attempt = Attempt::of(reference, write);
     write.is_indirect()
+        || write.is_triggered
+        || is_of_function && attempt.other_writes().any(|other| other.call == write.call)
         || sets_other_data
         || attempt.has_effect
         || attempt.has_unread_write && attempt.request.is_some()

@@ -221,8 +221,13 @@ impl<'a> Comparison<'a, '_> {
         };
         let is_unclear = write.call.is_none()
             && (reference.is_overtakable(write.at_ns) || tables.iter().any(is_record));
+        let breach = if self.run.lost_writes.iter().any(|lost| lost.shape == write.shape) {
+            RowBreach::LostCommit
+        } else {
+            RowBreach::Unfinished(lacking.into_iter().cloned().collect())
+        };
         judgement.violations.push(RowViolation {
-            breach: RowBreach::Unfinished(lacking.into_iter().cloned().collect()),
+            breach,
             table: table.clone(),
             write: Some(write.clone()),
             is_against_least: self.bounds.least.is_some(),

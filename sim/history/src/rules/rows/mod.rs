@@ -78,6 +78,8 @@ pub enum RowBreach {
     Unexplained,
     /// These writes of the reference never happened.
     Unfinished(Vec<RowWrite>),
+    /// The server has confirmed a write, and then lost it in a crash.
+    LostCommit,
     /// A request is half done, and its retry is refused.
     HalfMade,
     /// The work of these rows has stopped, and only that of other rows has a record of its failure.

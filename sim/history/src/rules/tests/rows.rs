@@ -47,6 +47,7 @@ fn judge_with(
             RowBreach::Unfinished(_) => "unfinished",
             RowBreach::Unrecorded(_) => "unrecorded",
             RowBreach::Unfounded(_) => "unfounded",
+            RowBreach::LostCommit => "lost commit",
             RowBreach::HalfMade => "half made",
             RowBreach::Bystander => "bystander",
             RowBreach::GivenUp => "given up",
