@@ -107,7 +107,7 @@ impl Jobs {
 #[test]
 fn a_fault_reaches_a_job_that_starts_in_the_night() {
     require_python!();
-    let jumps = "all clocks jump ahead by";
+    let jumps = "all clocks jumped ahead by";
     let doubles = Jobs::biller("batch", "after=40000 retry=1");
     doubles.run(ERROR_AT_STAND_IN, 1, &["FAILED effect-once", jumps]);
     let plan = doubles.save(ERROR_AT_STAND_IN, 1);
@@ -121,10 +121,12 @@ fn a_quick_sweep_gives_a_slow_job_its_faults() {
     require_python!();
     for after in ["after=120", "after=86400"] {
         let doubles = Jobs::biller("batch", &format!("{after} retry=1"));
-        doubles.expect(&["sweep", "--quick"], 1, &["effect-once", "POST /charges"]);
+        doubles.expect(&["sweep", "--depth", "quick"], 1, &["effect-once", "POST /charges"]);
     }
     let keyed = Jobs::biller("batch", "after=120 retry=1 keyed=1");
-    keyed.expect(&["sweep", "--quick"], 0, &["HOLDS"]);
+    let output = holdover(keyed.0.path(), &["sweep", "--depth", "quick"]);
+    let all = text(&output.stdout) + &text(&output.stderr);
+    assert!(output.status.success() && !all.contains("never used"), "{all}");
 }
 
 #[test]

@@ -66,8 +66,8 @@ impl Listing {
     }
 
     async fn request(options: Arc<Settings>) -> Result<Self, String> {
-        let mut problem = String::new();
-        for handshake in [Handshake::Discover, Handshake::Initialize].repeat(ATTEMPTS) {
+        let (connector, mut problem) = (&options.connector, String::new());
+        for handshake in connector.handshakes().repeat(ATTEMPTS) {
             match Agent::new(Arc::clone(&options), Arc::default(), handshake, 0).list_tools().await
             {
                 Ok(tools) if tools.is_empty() => return Err("the server has no tools".into()),
@@ -79,8 +79,8 @@ impl Listing {
         }
         Err(format!(
             "{}: {problem} ({})",
-            options.connector.endpoint(&options.servers[0]),
-            options.connector.advice()
+            connector.endpoint(&options.servers[0]),
+            connector.advice()
         ))
     }
 

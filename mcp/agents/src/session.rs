@@ -99,6 +99,9 @@ pub trait Connector: Send + Sync {
         handshake: Handshake,
     ) -> LocalFuture<'a, Result<Box<dyn Session>, RequestError>>;
 
+    /// The handshakes to try, in order.
+    fn handshakes(&self) -> [Handshake; 2];
+
     /// The endpoint on a host, for error messages.
     fn endpoint(&self, host: &str) -> String;
 

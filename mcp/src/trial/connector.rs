@@ -38,6 +38,12 @@ impl Connector for RmcpConnector {
         })
     }
 
+    /// An rmcp server offers both, but a tool can send its peer a request only after `initialize`. Saved plans also count
+    /// its packets.
+    fn handshakes(&self) -> [Handshake; 2] {
+        [Handshake::Initialize, Handshake::Discover]
+    }
+
     fn endpoint(&self, host: &str) -> String {
         format!("http://{host}{}", self.path)
     }

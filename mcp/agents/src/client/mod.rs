@@ -81,6 +81,10 @@ impl Connector for Transport {
         })
     }
 
+    fn handshakes(&self) -> [Handshake; 2] {
+        [Handshake::Discover, Handshake::Initialize]
+    }
+
     fn endpoint(&self, host: &str) -> String {
         match self {
             Self::Stdio { .. } => format!("stdio of {host}"),

@@ -1,6 +1,11 @@
 //! The requests, output and source lines of a run, for text reports. Sweeps record none of these, so
 //! they come from running the plan again.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
 use super::stuck::Standstill;
 use crate::plan::Plan;
 use crate::rule::explanation::StepPlace;
@@ -14,7 +19,7 @@ use crate::system::AnySystem;
 use crate::trace::conversation::{Conversation, Recorder};
 use crate::wire::{Labels, role_of};
 use crate::world::guest::{FaultLocation, SourceLine};
-use crate::world::{FiredFault, Record, World};
+use crate::world::{FastForwarded, FiredFault, Record, Sight, World};
 
 #[derive(Default)]
 pub(super) struct Transcript {
@@ -25,6 +30,8 @@ pub(super) struct Transcript {
     pub(super) stuck: Vec<String>,
     /// The end of each injected fault.
     pub(super) fault_ends_ns: Vec<u64>,
+    /// The length of each fast-forward, by its time.
+    pub(super) fast_forwards: BTreeMap<u64, Duration>,
     /// The indices of the injected faults that only stage a race or a takeover.
     pub(super) staging: Vec<usize>,
     /// The labelled position of each planned fault.
@@ -72,6 +79,7 @@ impl Transcript {
                 let recorder = Recorder::default();
                 recorder.attach(world);
                 world.locate_faults();
+                let fast_forwards = watch_fast_forwards(world);
                 move |world: &mut World, run: &Run| {
                     recorder.finish(world);
                     let labels = recorder.capture.labels_for(&own_plan.faults);
@@ -95,6 +103,7 @@ impl Transcript {
                         positions: positions.collect(),
                         labels,
                         fault_ends_ns,
+                        fast_forwards: fast_forwards.take(),
                         conversation: has_content.then_some(conversation),
                         stuck: stuck.unwrap_or_default(),
                         evidence_calls,
@@ -196,4 +205,17 @@ fn calls_of(step: &WorkStep, conversation: &Conversation) -> Vec<usize> {
         StepPlace::Occurrences => around.filter(|index| calls[*index].response.is_some()).collect(),
         StepPlace::Last => Vec::new(),
     }
+}
+
+fn watch_fast_forwards(world: &mut World) -> Rc<RefCell<BTreeMap<u64, Duration>>> {
+    let all = Rc::<RefCell<BTreeMap<_, _>>>::default();
+    let own = Rc::clone(&all);
+    world.watch(move |sight| {
+        if let Sight::Shown { at_ns, what, .. } = *sight
+            && let Some(FastForwarded(by)) = what.downcast_ref()
+        {
+            own.borrow_mut().insert(at_ns, *by);
+        }
+    });
+    all
 }

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::census::Census;
+use super::census::{self, Census};
 use super::quiet_run::QuietRun;
 use super::suite::{Audience, Suite};
-use super::unused;
+use super::{slow_jobs, unused};
 use crate::plan::{Plan, PlanError};
 use crate::run::Run;
 use crate::system::AnySystem;
@@ -21,6 +21,8 @@ pub struct FirstRun {
     pub run: Run,
     pub(super) census: Census,
     pub(super) suite: Option<Arc<Suite>>,
+    /// The run that reaches the slow jobs, if a program would otherwise seem unused.
+    later: Option<Box<Census>>,
 }
 
 impl FirstRun {
@@ -38,7 +40,14 @@ impl FirstRun {
         let suite = Suite::survey(system, hang_after, audience)?.map(Arc::new);
         let QuietRun { plan, run, census } =
             QuietRun::with_jobs(system, system.simplest(), hang_after, watch)?;
-        Ok(Self { plan, run, census, suite })
+        let mut first = Self { plan, run, census, suite, later: None };
+        if !first.unused_hosts().is_empty()
+            && let Some(plan) =
+                slow_jobs::scenarios(system, &first.plan, &first.census, hang_after).pop()
+        {
+            first.later = Some(census::within(system, &plan, hang_after)?.1.into());
+        }
+        Ok(first)
     }
 
     /// Notes on the servers and workers that no test used.
@@ -47,8 +56,9 @@ impl FirstRun {
             return Vec::new();
         }
         let others = self.suite.iter().flat_map(|suite| &suite.others);
-        let all: Vec<_> = others.map(|test| &test.census).chain([&self.census]).collect();
-        unused::notes(&all)
+        let all =
+            others.map(|test| &test.census).chain([&self.census]).chain(self.later.as_deref());
+        unused::notes(&all.collect::<Vec<_>>())
     }
 
     /// This run, and those of the system's other tests.

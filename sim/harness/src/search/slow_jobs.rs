@@ -42,7 +42,9 @@ pub(super) fn scenarios(
     usual: &Census,
     hang_after: Duration,
 ) -> Vec<Plan> {
-    if !may_look_ahead(system, usual) || usual.clients.is_empty() || !usual.has_passed {
+    // The references of MCP agents have no jumps.
+    let has_clients = !usual.clients.is_empty() && !system.has_agents();
+    if !has_clients || !usual.has_passed || !may_look_ahead(system, usual) {
         return Vec::new();
     }
     let mut known = BTreeSet::new();

@@ -81,8 +81,9 @@ fn a_statement_writes_what_its_server_says() {
 fn each_edit_of_a_transaction_goes_to_its_statement() {
     let run = streamed(
         |script| {
-            for statement in ["INSERT jobs", "CALL raise", "INSERT jobs", "commit all"] {
-                script.sql("web", statement, usize::from(statement != "commit all"));
+            // Like a commit, the last statement writes nothing itself.
+            for statement in ["INSERT jobs", "CALL raise", "INSERT jobs", "SELECT jobs"] {
+                script.sql("web", statement, 1);
             }
         },
         in_one_transaction,
