@@ -28,8 +28,8 @@ const ONLY_ANSWERS: &str = "warning: the sweep cannot pass, because no change of
     `check-state = false`";
 
 const NO_EFFECT: &str = "warning: without faults, no stand-in received an effect, and there is no other \
-    rule. The sweep goes on in case a fault causes one, and otherwise checks nothing. Add a test that \
-    causes an effect, or a [[rules]] table";
+    rule. The sweep goes on in case a fault or a slow job causes one, and otherwise checks nothing. Add a \
+    test that causes an effect, or a [[rules]] table";
 
 /// Shortens a sweep that cannot pass, and says what to add. A rule that the fault-free run did not exercise
 /// is no reason for that, because a fault may exercise it.

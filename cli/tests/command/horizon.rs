@@ -119,7 +119,7 @@ fn a_fault_reaches_a_job_that_starts_in_the_night() {
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_quick_sweep_gives_a_slow_job_its_faults() {
     require_python!();
-    for after in ["after=120", "after=86400"] {
+    for after in ["after=120", "after=86400", "after=7200 signup=1"] {
         let doubles = Jobs::biller("batch", &format!("{after} retry=1"));
         doubles.expect(&["sweep", "--depth", "quick"], 1, &["effect-once", "POST /charges"]);
     }

@@ -61,6 +61,8 @@ def job():
 
 
 def batch():
+    if "signup" in SETTINGS:
+        post("/charges", {"order": "signup"}, "Idempotency-Key: signup\r\n")
     time.sleep(int(SETTINGS["after"]))
     bill("book")
     threading.Event().wait()

@@ -22,7 +22,7 @@ use crate::run::{Finding, Run};
 use crate::stand_in::DefaultRule;
 use crate::trace::conversation::{Conversation, EPISODES_MAX, duration, nearest_faults};
 use crate::world::guest::SourceLine;
-use crate::world::{FiredFault, Record, SYNC, nanoseconds};
+use crate::world::{FiredFault, Record, SYNC};
 
 /// The most events described: the first and the last ones.
 const EVENTS_MAX: usize = 5;
@@ -97,9 +97,12 @@ impl<'a> Narrative<'a> {
             steps.extend(self.background(conversation, &told));
             later = self.request_steps(conversation, &told);
         }
-        steps.extend(self.transcript.fast_forwards.iter().map(|(at_ns, by)| {
-            let by = duration(nanoseconds(*by));
-            Step::new(*at_ns, format!("all clocks jumped ahead by {by}, to the time of a slow job"))
+        steps.extend(self.transcript.fast_forwarded_ns.map(|at_ns| {
+            let minutes = self.plan.fast_forwarded().as_secs() / 60;
+            Step::new(
+                at_ns,
+                format!("all clocks jumped ahead by {minutes} min, to the time of a slow job"),
+            )
         }));
         // The sort is stable, so a fault stays after its background, and before the event that followed it.
         steps.extend(self.fault_steps().into_iter().chain(later).chain(events));

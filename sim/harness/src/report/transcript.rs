@@ -1,10 +1,8 @@
 //! The requests, output and source lines of a run, for text reports. Sweeps record none of these, so
 //! they come from running the plan again.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::cell::Cell;
 use std::rc::Rc;
-use std::time::Duration;
 
 use super::stuck::Standstill;
 use crate::plan::Plan;
@@ -30,8 +28,8 @@ pub(super) struct Transcript {
     pub(super) stuck: Vec<String>,
     /// The end of each injected fault.
     pub(super) fault_ends_ns: Vec<u64>,
-    /// The length of each fast-forward, by its time.
-    pub(super) fast_forwards: BTreeMap<u64, Duration>,
+    /// The time of the last fast-forward.
+    pub(super) fast_forwarded_ns: Option<u64>,
     /// The indices of the injected faults that only stage a race or a takeover.
     pub(super) staging: Vec<usize>,
     /// The labelled position of each planned fault.
@@ -79,7 +77,7 @@ impl Transcript {
                 let recorder = Recorder::default();
                 recorder.attach(world);
                 world.locate_faults();
-                let fast_forwards = watch_fast_forwards(world);
+                let fast_forwarded_ns = watch_fast_forwards(world);
                 move |world: &mut World, run: &Run| {
                     recorder.finish(world);
                     let labels = recorder.capture.labels_for(&own_plan.faults);
@@ -103,7 +101,7 @@ impl Transcript {
                         positions: positions.collect(),
                         labels,
                         fault_ends_ns,
-                        fast_forwards: fast_forwards.take(),
+                        fast_forwarded_ns: fast_forwarded_ns.get(),
                         conversation: has_content.then_some(conversation),
                         stuck: stuck.unwrap_or_default(),
                         evidence_calls,
@@ -207,15 +205,15 @@ fn calls_of(step: &WorkStep, conversation: &Conversation) -> Vec<usize> {
     }
 }
 
-fn watch_fast_forwards(world: &mut World) -> Rc<RefCell<BTreeMap<u64, Duration>>> {
-    let all = Rc::<RefCell<BTreeMap<_, _>>>::default();
-    let own = Rc::clone(&all);
+fn watch_fast_forwards(world: &mut World) -> Rc<Cell<Option<u64>>> {
+    let last_ns = Rc::<Cell<_>>::default();
+    let own = Rc::clone(&last_ns);
     world.watch(move |sight| {
         if let Sight::Shown { at_ns, what, .. } = *sight
-            && let Some(FastForwarded(by)) = what.downcast_ref()
+            && what.is::<FastForwarded>()
         {
-            own.borrow_mut().insert(at_ns, *by);
+            own.set(Some(at_ns));
         }
     });
-    all
+    last_ns
 }

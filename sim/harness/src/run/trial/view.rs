@@ -13,6 +13,7 @@ use holdover_history::check::{
 use holdover_history::rows::teardown_ns;
 use holdover_history::rules::cleanup::Cleanup;
 use holdover_history::rules::ids::KeyedRequest;
+use holdover_history::state::Source;
 use holdover_history::{Baseline, Bound, History, comparison};
 
 use super::earlier::EarlierReferences;
@@ -168,10 +169,15 @@ impl<'a, 'b> View<'a, 'b> {
             );
         }
         // An expiry could remove a doubled row, and that would be no recovery. But a reconciler may finish a retry's work.
+        // So may the next round of a slow job.
+        let has_next_round = !self.execution.borrow().plan.fast_forwards.is_empty();
+        let is_in_file = matches!(evidence, Evidence::State { violation, .. }
+            if violation.difference.id.source == Source::File);
         diagnosis.may_recover = anomaly.cleanup.is_none()
             && !matches!(evidence, Evidence::Takeover(_))
             && (*rule != DefaultRule::SameData.into()
-                || anomaly.retry.is_some() && !may_expire(evidence));
+                || (anomaly.retry.is_some() || has_next_round) && !may_expire(evidence)
+                || has_next_round && is_in_file);
         Some(diagnosis)
     }
 

@@ -21,6 +21,8 @@ pub(super) struct Choice {
     pub(super) cell: Cell,
     pub(super) step: StepKind,
     pub(super) entry: Option<Entry>,
+    /// The start of its slow job, or else 0. A request has its faults once for the workload and once for each such job.
+    pub(super) job_us: u64,
     /// Set on the best choice of a quick fault, once all are known.
     pub(super) is_quick: bool,
     test: TestCost,
@@ -28,10 +30,10 @@ pub(super) struct Choice {
     is_idle: bool,
 }
 
-/// The choices so far, by site and kind, and then by [entry](Occurrence::entry).
+/// The choices so far, by site, kind and [job](Choice::job_us), and then by [entry](Occurrence::entry).
 #[derive(Default)]
 pub(super) struct Options {
-    choices: BTreeMap<(SiteKey, CoreFault), BTreeMap<Option<Entry>, Vec<Choice>>>,
+    choices: BTreeMap<(SiteKey, CoreFault, u64), BTreeMap<Option<Entry>, Vec<Choice>>>,
     scenario: usize,
     test: TestCost,
     /// The time before which the scenario gets no fault.
@@ -48,9 +50,9 @@ impl Options {
         (self.from_us, self.spared) = Default::default();
     }
 
-    /// Limits the scenario to the steps of a slow job that starts at `from_us`. Earlier scenarios have the `usual` sites.
-    pub(super) fn limit_to_slow_job(&mut self, from_us: u64, usual: BTreeSet<SiteKey>) {
-        (self.from_us, self.spared) = (from_us, usual);
+    /// Limits the scenario to the steps of a slow job that starts at `from_us`.
+    pub(super) fn limit_to_slow_job(&mut self, from_us: u64, heartbeats: BTreeSet<SiteKey>) {
+        (self.from_us, self.spared) = (from_us, heartbeats);
     }
 
     pub(super) fn takes(&self, occurrence: &Occurrence<'_>) -> bool {
@@ -64,12 +66,14 @@ impl Options {
         if !self.takes(occurrence) || cell.at_us < self.from_us {
             return;
         }
-        let by_entry = self.choices.entry((occurrence.key.clone(), cell.kind)).or_default();
+        let by_entry =
+            self.choices.entry((occurrence.key.clone(), cell.kind, self.from_us)).or_default();
         by_entry.entry(occurrence.entry.clone()).or_default().push(Choice {
             scenario: self.scenario,
             cell,
             step: StepKind::of(occurrence),
             entry: occurrence.entry.clone(),
+            job_us: self.from_us,
             is_quick: false,
             test: self.test,
             remoteness: occurrence.relation.remoteness(),
@@ -85,13 +89,13 @@ impl Options {
     }
 
     pub(super) fn has(&self, key: &SiteKey, kind: CoreFault) -> bool {
-        self.choices.contains_key(&(key.clone(), kind))
+        self.choices.range((key.clone(), kind, 0)..=(key.clone(), kind, u64::MAX)).next().is_some()
     }
 
     /// Each core fault's site, with its best scenarios in order.
     pub(super) fn into_best(self) -> Vec<(SiteKey, Vec<Choice>)> {
         let mut all = Vec::new();
-        for ((key, _), mut by_entry) in self.choices {
+        for ((key, ..), mut by_entry) in self.choices {
             // A poll that takes a job also occurs without any request.
             if by_entry.len() > 1
                 && by_entry.get(&None).is_some_and(|own| own.iter().all(|choice| choice.is_idle))

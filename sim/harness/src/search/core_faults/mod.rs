@@ -35,7 +35,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::census::Census;
-use super::hold;
+use super::{hold, slow_jobs};
 use crate::fault::PlannedFault;
 use crate::plan::{DAY_US, Plan};
 use crate::system::webhooks::WebhookSources;
@@ -150,8 +150,9 @@ impl CoreFaults {
             });
             options.begin_scenario(scenario, test);
             if let Some(from_us) = census.fast_forwards_us.last() {
-                let usual = core.sites.iter().filter(|(_, count)| **count > 0);
-                options.limit_to_slow_job(*from_us, usual.map(|(key, _)| key.clone()).collect());
+                let mut heartbeats = slow_jobs::routine_writes(census);
+                heartbeats.retain(|key| core.sites.contains_key(key));
+                options.limit_to_slow_job(*from_us, heartbeats);
             }
             timed.extend(providers::cells(&all, &system.stand_ins(), &catalogue.environment));
             timed.extend(unfinished::cells(&all, catalogue));

@@ -103,7 +103,7 @@ fn share(kind: CoreFault, step: StepKind) -> Share {
 /// The faults of which a quick sweep tries one.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Group<'a> {
-    AtSite(&'a SiteKey, Option<&'a Entry>, Outcome),
+    AtSite(&'a SiteKey, Option<&'a Entry>, u64, Outcome),
     OnLink(&'a str, Option<&'a str>, CoreFault),
 }
 
@@ -114,12 +114,12 @@ pub(super) fn choose(ranked: &[Choices]) -> BTreeSet<usize> {
     let nearest = all.filter(|(_, (_, choice))| Some(choice.cell.depth) == least_depth);
     let mut places = BTreeSet::new();
     let mut best = BTreeMap::new();
-    for (place, (key, Choice { cell, step, entry, .. })) in nearest.clone() {
+    for (place, (key, Choice { cell, step, entry, job_us, .. })) in nearest.clone() {
         let share = share(cell.kind, *step);
         if cell.leads || matches!(share, Share::Always | Share::InPlaceOf(_)) {
             places.insert(place);
         }
-        let at_site = |outcome| Group::AtSite(key, entry.as_ref(), outcome);
+        let at_site = |outcome| Group::AtSite(key, entry.as_ref(), *job_us, outcome);
         // A test gives up alike after any error, so only a request that still lands shows anything.
         let matters = |outcome| {
             !cell.only_fails_client || matches!(outcome, Outcome::Unanswered | Outcome::Late)

@@ -5,6 +5,8 @@ use crate::fault::{PlannedFault, Trigger};
 use crate::plan::{DAY_US, Plan, PlanError, SavedPlan};
 use crate::world::{LinkProfile, World};
 
+const FAST_FORWARDS_MAX: usize = 64;
+
 impl AnySystem {
     /// Validates a plan. The host names in its faults are checked later, when it runs.
     ///
@@ -32,6 +34,10 @@ impl AnySystem {
             times.into_iter().chain(waits).chain(jumps).find(|(_, us)| *us > DAY_US)
         {
             return Err(PlanError::TooLong { field, us });
+        }
+        if plan.fast_forwards.len() > FAST_FORWARDS_MAX {
+            let problem = format!("a plan can have at most {FAST_FORWARDS_MAX}");
+            return Err(PlanError::Invalid { subject: "`fast_forwards`".into(), problem });
         }
         if let Some(PlannedFault { trigger, fault }) = plan.faults.iter().find(is_written) {
             let problem = format!(

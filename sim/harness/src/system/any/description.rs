@@ -8,6 +8,7 @@ use super::{AnySystem, TEST};
 use crate::fault::Microseconds;
 use crate::plan::Plan;
 use crate::wire::Labels;
+use crate::world::nanoseconds;
 
 impl AnySystem {
     /// Describes a plan in a few lines, for reports and the header of its file.
@@ -39,9 +40,8 @@ impl AnySystem {
             let _ = writeln!(description, "in processes of their own: {hosts}");
         }
         if !plan.fast_forwards.is_empty() {
-            let jumps = plan.fast_forwards.iter().map(|one| Microseconds(one.by_us).to_string());
-            let jumps = jumps.collect::<Vec<_>>().join(", then by ");
-            let _ = writeln!(description, "after the clients, all clocks jump ahead by {jumps}");
+            let total = Microseconds(nanoseconds(plan.fast_forwarded()) / 1_000);
+            let _ = writeln!(description, "after the clients, all clocks jump ahead by {total}");
         }
         let work = self.erased.tell(work).unwrap_or_else(|| by_fields(work, &self.fixed()));
         description.push_str(&work);
