@@ -313,9 +313,8 @@ fn keys_that_an_earlier_test_has_stored_are_lost_in_a_restart() {
 #[test]
 fn a_fake_in_a_static_that_the_test_seeds_stays_shared() {
     static LEDGER: Mutex<BTreeSet<u8>> = Mutex::new(BTreeSet::new());
-    if has_passed_in_own_process() {
-        return;
-    }
+    // Another test shows statics, so this system is compared with fresh ones.
+    sweep(workers(counter!(), |_| ()));
     let durable = billing(|order| LEDGER.lock().unwrap().insert(order));
     let reset = || {
         *LEDGER.lock().unwrap() = BTreeSet::from([1]);
@@ -416,5 +415,55 @@ fn a_global_thread_that_only_a_fault_needs_works_in_each_test() {
     for _ in 0..3 {
         let shown = replay(&service().into(), plan("\"kill worker, restart after 2s at 2s\""));
         assert_eq!(shown.unwrap().found(), "none");
+    }
+}
+
+#[test]
+fn an_amount_that_an_earlier_test_has_settled_is_charged_again() {
+    static SEEN: Mutex<BTreeSet<u8>> = Mutex::new(BTreeSet::new());
+    let invoices = |config: Option<Arc<u8>>| {
+        let invoices = system("invoices", move |world| {
+            let config = config.clone();
+            world.host("worker", move || {
+                let customer = config.clone().map_or(1, |customer| *customer);
+                let fee = if SEEN.lock().unwrap().insert(customer) { 500 } else { 0 };
+                async move { emit(format!("setup fee {fee}")) }
+            });
+            world.client("user", || sleep(10 * SECOND));
+        });
+        invoices.rule(|| {
+            Rule::new("one-fee", "A customer pays one setup fee.", 0).on(|fees, line: &String| {
+                *fees += u8::from(line.ends_with("500"));
+                holds(*fees <= 1, || "a second fee".into())
+            })
+        })
+    };
+    sweep(invoices(None));
+    let kill = "system = 'invoices'\nplan.faults = ['kill worker, restart after 1s at 2s']";
+    let shown = replay(&invoices(None).into(), SavedPlan::from_toml("plan", kill).unwrap());
+    assert_eq!(shown.unwrap().found(), "one-fee");
+    assert_says(&sweep(invoices(Some(Arc::new(1)))), "a host does more with fresh ones");
+}
+
+#[test]
+fn a_dead_global_thread_hides_no_retry() {
+    if has_passed_in_own_process() {
+        return;
+    }
+    let service = || {
+        let workers = system("workers", |world| {
+            world.host("worker", || async {
+                if holdover::world::since_start() > Some(SECOND) {
+                    wait_on_global_thread().await;
+                }
+                emit("op-1".to_owned());
+            });
+            world.client("user", || sleep(10 * SECOND));
+        });
+        workers.rule(own_id)
+    };
+    for _ in 0..4 {
+        let shown = replay(&service().into(), plan("\"kill worker, restart after 2s at 2s\""));
+        assert_eq!(shown.unwrap().found(), "own-id");
     }
 }

@@ -56,6 +56,8 @@ pub(crate) enum BlindSpot {
         host: String,
     },
     SurvivingState(SurvivingState),
+    /// See [`EarlierStatics::Unchecked`](crate::system::isolation::EarlierStatics::Unchecked).
+    EarlierStatics,
     /// The fault-free run that jumps this far ahead to a job breaks this rule.
     SlowJob {
         after_s: u64,
@@ -120,6 +122,7 @@ impl BlindSpot {
             | Self::TestData { .. }
             | Self::UnwrittenDestination { .. }
             | Self::SurvivingState(_)
+            | Self::EarlierStatics
             | Self::SlowJob { .. }
             | Self::SeparateTests { .. }
             | Self::FailingTests { .. }
@@ -140,7 +143,7 @@ impl BlindSpot {
             Self::InProcess { client, .. } => format!("in-process work of {client}"),
             Self::TestData { client, .. } => format!("own writes of {client}"),
             Self::UnwrittenDestination { host } => format!("no write to {host}"),
-            Self::SurvivingState(_) => "state that outlives a run".into(),
+            Self::SurvivingState(_) | Self::EarlierStatics => "state that outlives a run".into(),
             Self::SlowJob { .. } => "slow job".into(),
             Self::SeparateTests { .. } => "races between tests".into(),
             Self::FailingTests { .. } => "tests that fail alone".into(),
@@ -237,6 +240,10 @@ impl BlindSpot {
                 "the destination {host} accepted no write while the workload ran, so no fault was aimed at \
                  one. Let a client wait for its work, or declare `background_jobs`."
             ),
+            Self::EarlierStatics => "another test of this process has left state in a `static`, and a host does \
+                 more with fresh ones. It was not isolated, because it may share memory with this test. If it does, \
+                 add `.without_isolation()`, and otherwise `.isolated()`."
+                .into(),
             Self::SlowJob { after_s, rule } => format!(
                 "a job that starts within {} minutes after the clients got no faults, because the fault-free run \
                  that skips to it breaks `{rule}`. Give the job a shorter period in the test.",

@@ -13,9 +13,12 @@ use crate::evidence::EventName;
 use crate::plan::role_of;
 use crate::wire::{Label, ResponseClass};
 
+/// A longer number is probably an id or a time.
+const AMOUNT_DIGITS_MAX: usize = 6;
+
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
-    /// Its words without digits tell `"order 7 charged"` from `"order 7 skipped"`.
+    /// Its words and short numbers tell `"order 7 charged"` from `"order 7 skipped"`, and one amount from another.
     Event {
         kind: EventName,
         words: Vec<String>,
@@ -59,13 +62,7 @@ impl Step {
         let exchange = census.exchange(moment);
         match (moment, census.label(moment)) {
             (Moment::Event { kind, .. }, _) => {
-                let text = census.records[moment].event.to_string();
-                let words = text.split(|c: char| !c.is_alphanumeric());
-                // A group of a UUID may have no digit.
-                let is_id = |word: &str| {
-                    word.contains(char::is_numeric) || word.chars().all(|c| c.is_ascii_hexdigit())
-                };
-                let words = words.filter(|word| !is_id(word)).map(String::from).collect();
+                let words = words_without_ids(&census.records[moment].event.to_string());
                 Self::Event { kind: kind.clone(), words }
             }
             (Moment::Packet { from, to, .. }, Some(label))
@@ -81,4 +78,19 @@ impl Step {
             },
         }
     }
+}
+
+fn words_without_ids(text: &str) -> Vec<String> {
+    // A group of a UUID may have no digit, or nothing else.
+    let is_id =
+        |word: &str| word.contains(char::is_numeric) || word.chars().all(|c| c.is_ascii_hexdigit());
+    let mut words = Vec::new();
+    for token in text.split(|c: char| !c.is_alphanumeric() && c != '-') {
+        if token.len() <= AMOUNT_DIGITS_MAX && token.parse::<i32>().is_ok() {
+            words.push(token.into());
+        } else {
+            words.extend(token.split('-').filter(|word| !is_id(word)).map(String::from));
+        }
+    }
+    words
 }

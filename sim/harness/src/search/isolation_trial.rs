@@ -32,7 +32,7 @@ use crate::plan::{Plan, PlanError, role_of};
 use crate::run::{Run, watchdog};
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
-use crate::system::isolation::{Isolation, TrialResult};
+use crate::system::isolation::{EarlierStatics, Isolation, TrialResult};
 use crate::world::{HostFacts, World, machine};
 
 /// Has every later plan run in isolation too. Call this if two runs of a plan have differed.
@@ -91,23 +91,25 @@ fn for_trial(system: &AnySystem) -> AnySystem {
     system.uncached().without_comparisons().looking_ahead(LookAhead::Never)
 }
 
-/// Looks for state that was in statics before the system's first run. Returns whether there is some.
+/// Looks for state that was in statics before the system's first run.
 ///
 /// `in_process` provides the fault-free run of the busiest workload that is known, or one that has failed.
 pub(super) fn compare_with_fresh_statics(
     system: &AnySystem,
     in_process: impl FnOnce() -> Option<QuietRun>,
     hang_after: Duration,
-) -> bool {
+) -> EarlierStatics {
     if !may_isolate_unasked(system) || system.has_statics() {
-        return false;
+        return EarlierStatics::Unseen;
     }
     let may_be_filled = other_tests::have_shown_statics(hang_after);
     if !may_be_filled && !machine::has_orphan() {
-        return false;
+        return EarlierStatics::Unseen;
     }
-    *system.caches.has_earlier_statics.get_or_init(|| {
-        let Some(QuietRun { plan, run, census }) = in_process() else { return false };
+    *system.caches.earlier_statics.get_or_init(|| {
+        let Some(QuietRun { plan, run, census }) = in_process() else {
+            return EarlierStatics::Unseen;
+        };
         let isolating = |hosts: BTreeSet<String>| {
             if hosts.is_empty() {
                 return None;
@@ -123,18 +125,37 @@ pub(super) fn compare_with_fresh_statics(
         };
         // One run clears most systems.
         let hosts = isolable_hosts(system, &plan);
-        if isolating(hosts.clone()).is_none_or(|fresh| fresh.1.has_passed && !is_sign(&fresh)) {
-            return false;
-        }
+        let Some(all) = isolating(hosts.clone()).filter(|all| !all.1.has_passed || is_sign(all))
+        else {
+            return EarlierStatics::Unseen;
+        };
         // The difference may come from a host that shares memory with the test.
         let fresh = isolating(&hosts & &try_hosts(system, hang_after).passed);
-        let Some((fresh_run, _)) = fresh.filter(is_sign) else { return false };
-        system.note_statics();
-        if needs_orphan(&run, &fresh_run) {
-            system.note_spoiled_process();
+        match fresh.filter(is_sign) {
+            Some((fresh_run, _)) if needs_orphan(&run, &fresh_run) => system.note_spoiled_process(),
+            Some(_) if !resets_shared_state(system, &plan, hang_after) => system.note_statics(),
+            _ if all.1.has_passed => return EarlierStatics::Unchecked,
+            _ => return EarlierStatics::Unseen,
         }
-        true
+        EarlierStatics::Isolated
     })
+}
+
+/// Whether building the system resets something that its hosts change, as a test does with a fake in a `static`.
+///
+/// One run is made after another has been built, so that one misses its reset.
+fn resets_shared_state(system: &AnySystem, plan: &Plan, hang_after: Duration) -> bool {
+    let system = for_trial(system);
+    let (own_system, own_plan) = (system.clone(), plan.clone());
+    let run_first = move |_: &mut World| {
+        let first = watchdog::run(&own_system, &own_plan, hang_after, |_| ());
+        move |_: &mut World, _: &Run| first.ok()
+    };
+    let Ok((second, Some(Some(first)))) = watchdog::observe(&system, plan, hang_after, run_first)
+    else {
+        return false;
+    };
+    first.digest != second.digest
 }
 
 /// Like [`compare_with_fresh_statics`], for a replay, which has no survey.
@@ -220,8 +241,9 @@ pub(crate) fn run_both_ways<T>(
     }
     let has_failed = |result: &T| run_of(result).is_some_and(|run| run.finding.is_some());
     let first = run(plan);
-    let may_need_orphan =
-        has_failed(&first) && machine::has_orphan() && may_isolate_unasked(system);
+    // A dead timer can also hide a bug. Most orphans are idle pools, so a passing run counts only once one was woken.
+    let is_suspect = has_failed(&first) || machine::orphan_waker().is_some();
+    let may_need_orphan = is_suspect && machine::has_orphan() && may_isolate_unasked(system);
     if !system.has_statics() && !may_need_orphan {
         return (plan.clone(), first);
     }

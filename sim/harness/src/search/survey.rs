@@ -30,6 +30,7 @@ use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
 use crate::random::{between, choose};
 use crate::run::watchdog::HungPlan;
+use crate::system::isolation::EarlierStatics;
 use crate::system::{AnySystem, Scope};
 use crate::wire::is_named;
 use crate::world::machine;
@@ -101,10 +102,10 @@ impl Survey {
         let state =
             if hung.is_none() { unchecked_state(repeats, &cached, hang_after) } else { None };
         drop(first_runs);
-        let has_earlier_statics = hung.is_none()
-            && isolation_trial::compare_with_fresh_statics(system, || Some(busiest), hang_after);
+        let busiest = || hung.is_none().then_some(busiest);
+        let earlier = isolation_trial::compare_with_fresh_statics(system, busiest, hang_after);
         // Runs in this process then lack some requests, which would get no faults.
-        if (has_earlier_statics || system.is_process_spoiled())
+        if (earlier == EarlierStatics::Isolated || system.is_process_spoiled())
             && let Some(isolated) = isolation_trial::isolated_system(system, hang_after)
         {
             return Self::of(&isolated, hang_after, None);
@@ -152,6 +153,9 @@ impl Survey {
             may_miss_timeout: true,
         };
         survey.blind_spots.extend(state.map(BlindSpot::SurvivingState));
+        survey
+            .blind_spots
+            .extend((earlier == EarlierStatics::Unchecked).then_some(BlindSpot::EarlierStatics));
         let needs_timeout = is_healthy && survey.longest_us.is_none() && !system.skips_probes();
         let mut recovery_us = None;
         if needs_timeout && survey.has_unmodified_code() {

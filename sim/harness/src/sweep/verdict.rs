@@ -281,7 +281,7 @@ impl Results {
     /// harmless.
     pub(crate) fn surviving_state(&self) -> Option<&BlindSpot> {
         let mut spots = self.definition.blind_spots.iter();
-        spots.find(|spot| matches!(spot, BlindSpot::SurvivingState(_)))
+        spots.find(|spot| matches!(spot, BlindSpot::SurvivingState(_) | BlindSpot::EarlierStatics))
     }
 
     /// The blind spots that only the whole sweep shows.

@@ -9,7 +9,7 @@ use holdover_events::event::EventKind;
 use serde_json::Value;
 
 use super::AnySystem;
-use super::isolation::TrialResult;
+use super::isolation::{EarlierStatics, TrialResult};
 use crate::plan::Plan;
 use crate::system::calibrations::{Calibration, Calibrations};
 use crate::system::chores::Chores;
@@ -37,8 +37,7 @@ pub(crate) struct Caches {
     chores: Chores,
     /// Set once some run has called for isolation.
     pub(crate) isolation_trial: Arc<OnceLock<TrialResult>>,
-    /// Whether a fault-free run has shown that another test has left state in the statics.
-    pub(crate) has_earlier_statics: Arc<OnceLock<bool>>,
+    pub(crate) earlier_statics: Arc<OnceLock<EarlierStatics>>,
     pub(in crate::system) has_statics: Arc<AtomicBool>,
     pub(in crate::system) is_process_spoiled: Arc<AtomicBool>,
 }

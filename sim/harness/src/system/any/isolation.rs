@@ -21,6 +21,16 @@ pub(crate) enum Isolation {
     Watched(BTreeSet<String>),
 }
 
+/// What fresh statics have shown about the state that other tests have left.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum EarlierStatics {
+    Unseen,
+    /// There is some, and isolated runs check the system without it.
+    Isolated,
+    /// A host does more with fresh statics, but may share memory with the test on purpose.
+    Unchecked,
+}
+
 /// The in-process hosts, by whether they can be isolated unasked. Both are empty if none may be.
 #[derive(Default)]
 pub(crate) struct TrialResult {
