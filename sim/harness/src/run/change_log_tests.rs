@@ -147,7 +147,7 @@ fn observe(seed: Seed) -> (Tables, Tables, History) {
     let faults = vec![
         planned(Fault::ClockStep {
             host: host.clone(),
-            by_us: [7_000_000, -7_000_000][seed.0 as usize % 2],
+            by_us: if seed.0.is_multiple_of(2) { 7_000_000 } else { -7_000_000 },
         }),
         planned(Fault::Crash { host, restart_after_us }),
     ];

@@ -139,7 +139,9 @@ fn a_statement_stands_if_the_stream_may_lack_its_change() {
         |_, stream| stream.omitted_tables.push("app.public.jobs".into()),
         |_, stream| stream.read_ns = 0,
         |_, stream| {
-            stream.commits.push(Commit { unix_us: 1_000_000, edits: vec![edit("audit: - > id=1")] })
+            stream
+                .commits
+                .push(Commit { unix_us: 1_000_000, edits: vec![edit("audit: - > id=1")] });
         },
     ];
     let update = |script: &mut Script| script.sql("web", "UPDATE jobs", 1);

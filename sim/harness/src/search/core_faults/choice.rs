@@ -30,10 +30,12 @@ pub(super) struct Choice {
     is_idle: bool,
 }
 
+type ByEntry = BTreeMap<Option<Entry>, Vec<Choice>>;
+
 /// The choices so far, by site, kind and [job](Choice::job_us), and then by [entry](Occurrence::entry).
 #[derive(Default)]
 pub(super) struct Options {
-    choices: BTreeMap<(SiteKey, CoreFault, u64), BTreeMap<Option<Entry>, Vec<Choice>>>,
+    choices: BTreeMap<(SiteKey, CoreFault, u64), ByEntry>,
     scenario: usize,
     test: TestCost,
     /// The time before which the scenario gets no fault.
