@@ -64,7 +64,8 @@ def batch():
     if "signup" in SETTINGS:
         post("/charges", {"order": "signup"}, "Idempotency-Key: signup\r\n")
     time.sleep(int(SETTINGS["after"]))
-    bill("book")
+    while not charge("book"):
+        time.sleep(int(SETTINGS["retry"]))
     threading.Event().wait()
 
 
