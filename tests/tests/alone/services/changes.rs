@@ -101,12 +101,13 @@ fn a_confirmed_commit_that_a_crash_loses_is_named() {
     if is_skipped() {
         return;
     }
-    let plan = "system = 'shop'\nplan.faults = ['crash db, restart after 1s at 100ms']";
+    let fault = "crash db, restart after 1s after POST /orders/anna";
+    let plan = &format!("system = 'shop'\nplan.faults = ['{fault}']");
     for (setting, expected) in [("off", "work-finishes"), ("on", "none")] {
         let server = Postgres::new().setting("synchronous_commit", setting);
         let shop = || shop(server.clone(), "INSERT INTO accounts VALUES (NAME || '-savings', 900)");
         let shown = replay(&shop().into(), SavedPlan::from_toml("plan", plan).unwrap()).unwrap();
-        assert_eq!(shown.found(), expected);
+        assert_eq!((shown.run.faults_fired.len(), shown.found()), (1, expected));
         let is_named = report(shop(), &shown).contains("although its commit was confirmed");
         assert_eq!(is_named, setting == "off");
     }
