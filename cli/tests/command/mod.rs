@@ -13,6 +13,7 @@ mod audits;
 mod blind_spots;
 mod cargo_projects;
 mod cases;
+mod change_logs;
 mod checklists;
 mod checkout;
 mod compose;

@@ -89,13 +89,23 @@ fn each_type_of_key_is_compared_unless_it_expires() {
         return;
     }
     let mut ignored = Vec::new();
-    for kind in ["hash", "list", "set", "sorted", "stream", "string", ""] {
+    for (kind, version) in [
+        ("hash", "`HINCRBY hash` set cents from 30 to 60"),
+        ("list", "added [].password = <masked>"),
+        ("set", "added [].id = 2"),
+        ("sorted", "set score.cents from 30 to 60"),
+        ("stream", "added [].cents = 30"),
+        ("string", "added it with value = 30 (wallet.py:"),
+        ("", ""),
+    ] {
         let redis = format!("{REDIS}\nignore = {ignored:?}");
         let folder = wallet("write", "redis", ["after = 'redis'", &redis]);
         if kind.is_empty() {
             assert_run(folder.path(), LOST, 0, &["`cache:ann`"]);
         } else {
-            assert_run(folder.path(), LOST, 1, &[&format!("the key `{kind}:ann` on redis")]);
+            let key = format!("the key `{kind}:ann`");
+            let parts = [&*format!("{key} on redis"), &format!("versions of {key}"), version];
+            assert_run(folder.path(), LOST, 1, &parts);
         }
         ignored.push(format!("{kind}:*"));
     }

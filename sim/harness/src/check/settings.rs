@@ -5,15 +5,17 @@ use std::collections::BTreeSet;
 use holdover_history::check::{self, DefaultRule, Place};
 use holdover_history::state::read_back::Readers;
 
-use super::store::Databases;
+use super::store::{Databases, LogFiles, Records};
 use crate::database::Database;
 use crate::stand_in::StandIn;
+use crate::world::World;
 
 pub(crate) struct Settings {
     pub(crate) stand_ins: Vec<StandIn>,
     pub(crate) databases: Option<Databases>,
     /// Those with keys or plain files.
     pub(crate) record_stores: Vec<Database>,
+    pub(crate) key_logs: LogFiles,
     pub(crate) read_back: Readers,
     /// The clients whose failed writes are sent again.
     pub(crate) retried_clients: BTreeSet<String>,
@@ -22,6 +24,14 @@ pub(crate) struct Settings {
 impl Settings {
     pub(crate) fn is_empty(&self) -> bool {
         self.stand_ins.is_empty() && self.databases.is_none() && !self.has_state()
+    }
+
+    /// Starts to follow the files of the stores. A run without a verdict does not need them.
+    pub(crate) fn watch_files(&self, world: &mut World) {
+        if let Some(databases) = &self.databases {
+            databases.watch_files(world);
+        }
+        Records::watch(world, &self.record_stores, &self.key_logs);
     }
 
     pub(crate) fn has_state(&self) -> bool {

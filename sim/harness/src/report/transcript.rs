@@ -169,7 +169,7 @@ impl Transcript {
 /// `lines` are those of the diagnosis's probes.
 fn versions(diagnosis: &Diagnosis, lines: &[Option<SourceLine>]) -> Vec<String> {
     let Some(versions) = &diagnosis.versions else { return Vec::new() };
-    let mut texts = vec![format!("versions of {}", versions.row)];
+    let mut texts = vec![format!("versions of {}", versions.subject)];
     for (version, probe) in versions.lines.iter().zip(&diagnosis.writer_probes) {
         let line = probe.and_then(|probe| lines[probe].as_ref());
         texts.push(format!("{}{}", version.text, line.map_or_default(|line| format!(" ({line})"))));

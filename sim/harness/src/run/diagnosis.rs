@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use holdover_history::changes::RowVersions;
+use holdover_history::changes::Versions;
 use holdover_history::check::RuleId;
 use holdover_history::{History, Operation};
 
@@ -73,7 +73,7 @@ impl Diagnosis {
     /// A writer has a source line if the `reference` makes the same request.
     pub(super) fn add_versions(
         &mut self,
-        versions: &RowVersions,
+        versions: &Versions,
         reference: &History,
         secrets: &Secrets,
     ) {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use holdover_wire::Request;
 
+use crate::history::History;
 use crate::operation::Host;
 
 /// The values of a row, by column. `None` is `NULL`, and a column whose value is not known is absent.
@@ -39,6 +40,18 @@ pub struct Author {
     pub call: Option<usize>,
     /// That statement without its values.
     pub request: Option<Arc<Request>>,
+}
+
+impl Author {
+    pub(super) fn of_call(run: &History, call: usize) -> Self {
+        let operation = &run.operations[call];
+        Self {
+            host: operation.host.clone(),
+            label: operation.label().into(),
+            call: Some(call),
+            request: operation.request.clone(),
+        }
+    }
 }
 
 impl StoreChange {

@@ -7,8 +7,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::statements::{Statement, writes_table};
-use super::stream::{Commit, Stream};
+use super::statements::{Statement, may_make, writes_table};
+use super::stream::{Commit, CommitTime, Stream};
 use crate::history::History;
 use crate::operation::{Kind, Operation, Store};
 use crate::transaction::transactions;
@@ -45,20 +45,25 @@ pub(super) fn origins(history: &History, stream: &Stream) -> Vec<Option<Origin>>
     let clock_us = |at_ns: u64| history.unix_us_on(&stream.host, at_ns);
     let mut spans = spans(history, &stream.host);
     spans.sort_by_key(|span| Reverse(span.from_us));
+    let unix_us = |commit: &Commit| match commit.time {
+        CommitTime::Unix { us } => us,
+        CommitTime::Run { ns } => clock_us(ns),
+    };
     let mut order: Vec<_> = stream.commits.iter().enumerate().collect();
-    order.sort_by_key(|(_, commit)| commit.unix_us);
+    order.sort_by_key(|(_, commit)| unix_us(commit));
     let mut open = Vec::new();
     let mut commit_counts = BTreeMap::<usize, usize>::new();
     let mut origins: Vec<_> = stream.commits.iter().map(|_| None).collect();
     for (index, commit) in order {
-        while let Some(span) = spans.pop_if(|span| span.from_us - TOLERANCE_US <= commit.unix_us) {
+        let unix_us = unix_us(commit);
+        while let Some(span) = spans.pop_if(|span| span.from_us - TOLERANCE_US <= unix_us) {
             open.push(span);
         }
-        open.retain(|span| span.until_us.saturating_add(TOLERANCE_US) >= commit.unix_us);
+        open.retain(|span| span.until_us.saturating_add(TOLERANCE_US) >= unix_us);
         let rank = |span: &Span| {
             let call = &operations[span.call];
             (
-                (span.from_us - commit.unix_us).max(commit.unix_us - span.until_us).max(0),
+                (span.from_us - unix_us).max(unix_us - span.until_us).max(0),
                 call.delivery.is_uncommitted,
                 // A procedure may commit several times.
                 commit_counts.get(&span.call).copied().unwrap_or(0),
@@ -78,11 +83,11 @@ pub(super) fn origins(history: &History, stream: &Stream) -> Vec<Option<Origin>>
                 (scores.sum::<usize>(), span.from_us)
             });
         }
-        let is_later = commit.unix_us >= clock_us(history.end_ns);
+        let is_later = unix_us >= clock_us(history.end_ns);
         let is_within = best_rank.is_some_and(|(distance_us, ..)| distance_us == 0);
         // The time of the run at which the server's clock showed the commit's time, by its state at `near_ns`.
         let time_ns = |near_ns: u64| {
-            let later_ns = (commit.unix_us - clock_us(near_ns)).saturating_mul(1_000);
+            let later_ns = (unix_us - clock_us(near_ns)).saturating_mul(1_000);
             near_ns.saturating_add_signed(later_ns).min(history.end_ns)
         };
         origins[index] = match best.last() {
@@ -132,13 +137,15 @@ enum Fit {
 }
 
 fn fit(operations: &[Operation], calls: &[usize], commit: &Commit) -> Fit {
-    let mut tables: Vec<_> = commit.edits.iter().map(|edit| &edit.table).collect();
-    tables.sort_unstable();
-    tables.dedup();
+    let kinds: BTreeMap<_, _> = (commit.edits.iter())
+        .map(|edit| ((&edit.table, edit.before.is_some(), edit.after.is_some()), edit))
+        .collect();
     let statements = calls.iter().map(|call| &operations[*call]).filter(|call| call.is_write());
     let fits = statements.map(|call| {
         let is_opaque = !call.change().is_direct() && !call.is_idle;
-        if is_opaque || tables.iter().any(|table| writes_table(call, table)) {
+        if is_opaque
+            || kinds.values().any(|edit| writes_table(call, &edit.table) && may_make(call, edit))
+        {
             Fit::MayWrite
         } else {
             Fit::WritesElse

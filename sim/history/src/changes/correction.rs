@@ -18,9 +18,6 @@ use crate::rows::table::{Table, bare_name, names_table};
 use crate::rows::write::RowWrite;
 use crate::text::group;
 
-/// PostgreSQL streams only what is on its disk. Without `synchronous_commit`, that takes up to 0.6 s by default.
-const FLUSH_NS: u64 = 1_000_000_000;
-
 impl History {
     /// `tables` were read together with the stream.
     pub(crate) fn apply_stream(&mut self, stream: &Stream, tables: &[Table]) {
@@ -32,7 +29,7 @@ impl History {
         let is_explained = changes.iter().all(|change| change.by.is_some());
         let by_call = group(&changes, |change| change.call());
         let last_commit_ns = changes.iter().map(|change| change.at_ns).max().unwrap_or(0);
-        let covered_ns = stream.read_ns.saturating_sub(FLUSH_NS).max(last_commit_ns);
+        let covered_ns = stream.read_ns.saturating_sub(stream.lag_ns).max(last_commit_ns);
         let commits_ns = self.commit_times_ns();
         let mut writes = Vec::new();
         let mut vain_calls = Vec::new();
@@ -121,12 +118,7 @@ impl History {
                 // The stream's order holds whatever the server's clock has done.
                 let at_ns = latest_ns.entry(table).or_insert(0);
                 *at_ns = origin.at_ns.max(*at_ns);
-                let by = calls.get(place).map(|call| Author {
-                    host: self.operations[*call].host.clone(),
-                    label: self.operations[*call].label().into(),
-                    call: Some(*call),
-                    request: self.operations[*call].request.clone(),
-                });
+                let by = calls.get(place).map(|call| Author::of_call(self, *call));
                 changes.push(Arc::new(StoreChange {
                     store: Arc::clone(role),
                     collection: Arc::clone(table),
@@ -223,9 +215,11 @@ fn may_write_omitted(write: &RowWrite, stream: &Stream, tables: &[&Table]) -> bo
         Change::Read | Change::Unknown => !stream.omitted_tables.is_empty(),
         // Its table may be ignored, or in a database that was dropped.
         Change::Add | Change::Set | Change::Delete => {
+            let may_be_void = write.access.change == Change::Set || !write.access.fields.is_empty();
             let mut paths =
                 tables.iter().flat_map(|table| [&table.path].into_iter().chain(&table.partitions));
-            stream.omitted_tables.iter().any(|path| is_named(path))
+            stream.omits_equal_values && may_be_void
+                || stream.omitted_tables.iter().any(|path| is_named(path))
                 || !paths.any(|path| is_named(path))
         }
     }

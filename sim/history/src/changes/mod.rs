@@ -10,17 +10,31 @@
 //! | Each edit goes to one statement of that transaction. | [`statements`] |
 //! | The result corrects what the wire suggests about those calls. | [`correction`] |
 //!
-//! A SQLite file has no calls, so [its reader](crate::rows::sqlite) supplies finished changes.
+//! A SQLite file has no calls, so [its reader](crate::rows::sqlite) supplies finished changes. Redis has a log of
+//! its own [`keys`].
 
+mod appended;
 pub(crate) mod change;
 mod commits;
 mod correction;
+mod key_versions;
+mod keys;
+mod row_versions;
 mod statements;
 pub(crate) mod stream;
 #[cfg(test)]
 mod tests;
-mod versions;
 
+pub use appended::{AppendedFile, Appends};
 pub use change::{Author, StoreChange, Values};
-pub use stream::{Commit, Edit, Stream};
-pub use versions::RowVersions;
+pub use key_versions::KeyVersions;
+pub use keys::{KeyChange, KeyChanges, KeyLog, SelectKeys};
+pub use row_versions::RowVersions;
+pub use stream::{Commit, CommitTime, Edit, Stream};
+
+/// The story of an item that ends wrong.
+#[derive(Clone, Debug)]
+pub enum Versions {
+    Row(RowVersions),
+    Key(KeyVersions),
+}

@@ -9,6 +9,8 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use holdover_wire::Change;
+
 use super::stream::Edit;
 use crate::history::History;
 use crate::operation::Operation;
@@ -68,7 +70,8 @@ pub(super) fn authors(history: &History, calls: &[usize], edits: &[Edit]) -> Vec
         // Any number of statements may have left no edit.
         let next_writer = own.get(own.partition_point(|place| *place < end)).copied();
         let paths = (first..end).chain(next_writer).map(|place| {
-            let is_target = own.binary_search(&place).is_ok();
+            let is_target =
+                own.binary_search(&place).is_ok() && may_make(statements[place].operation, edit);
             let bonus = |is_first| if is_target && is_first { FIRST_OF_TARGET } else { 0 };
             let ways = earlier.iter().enumerate().filter(|(_, path)| path.statement <= place);
             let ways =
@@ -115,6 +118,8 @@ impl<'a> Statement<'a> {
         let mentions = self.operation.access.as_ref().map(|access| &access.mentions);
         let by_text = if is_target {
             NAMES_TARGET
+        } else if names_as_target(self.operation, &edit.table) {
+            MAY_WRITE_ANY_TABLE
         } else if mentions.is_some_and(|names| names.contains(&bare_name(&edit.table))) {
             MENTIONS_TABLE
         } else if self.operation.change().is_direct() {
@@ -149,6 +154,16 @@ impl<'a> Statement<'a> {
 /// Whether a statement names a table as that of its write, and has counted a row.
 pub(super) fn writes_table(statement: &Operation, path: &str) -> bool {
     !statement.is_idle && names_as_target(statement, path)
+}
+
+/// Whether an edit of a statement's target is of its kind.
+pub(super) fn may_make(statement: &Operation, edit: &Edit) -> bool {
+    match statement.change() {
+        Change::Delete | Change::Clear => edit.after.is_none(),
+        Change::Set => edit.before.is_some() && edit.after.is_some(),
+        // An upsert updates a row, and `REPLACE` removes one.
+        Change::Add | Change::Read | Change::Unknown => true,
+    }
 }
 
 pub(super) fn names_as_target(statement: &Operation, path: &str) -> bool {

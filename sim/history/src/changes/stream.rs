@@ -17,14 +17,25 @@ pub struct Stream {
     pub omitted_tables: Vec<String>,
     /// The time of the run at which its reading began.
     pub read_ns: u64,
+    /// The longest time that a commit may take to reach it.
+    pub lag_ns: u64,
+    /// Whether it leaves out an update that changes no value.
+    pub omits_equal_values: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Commit {
-    /// By the server's clock.
-    pub unix_us: i64,
+    pub time: CommitTime,
     /// In order.
     pub edits: Vec<Edit>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum CommitTime {
+    /// By the server's clock.
+    Unix { us: i64 },
+    /// By that of the run.
+    Run { ns: u64 },
 }
 
 /// A write to one row, or the removal of all rows if it has neither version.

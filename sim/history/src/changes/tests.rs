@@ -27,18 +27,26 @@ fn streamed(
         write(script);
         script.wait(5);
     });
-    let mut stream = Stream { host: "db".into(), read_ns: run.end_ns, ..Stream::default() };
+    let mut stream = Stream {
+        host: "db".into(),
+        read_ns: run.end_ns,
+        lag_ns: 1_000_000_000,
+        ..Stream::default()
+    };
     for (call, edits) in commits {
-        let unix_us = run.operations[*call].at_ns.cast_signed() / 1_000 + 500;
-        stream
-            .commits
-            .push(Commit { unix_us, edits: edits.iter().map(|text| edit(text)).collect() });
+        let time = CommitTime::Unix { us: run.operations[*call].at_ns.cast_signed() / 1_000 + 500 };
+        stream.commits.push(Commit { time, edits: edits.iter().map(|text| edit(text)).collect() });
     }
     adjust(&mut run, &mut stream);
     let tables = ["jobs: id state", "limits: id cents", "audit: id note"].map(table);
     stream.complete(&tables);
     run.set_tables(Tables::from_iter(tables).with_streams(vec![stream]));
     run
+}
+
+fn delay(commit: &mut Commit, by_us: i64) {
+    let CommitTime::Unix { us } = &mut commit.time else { panic!("a time by the server's clock") };
+    *us += by_us;
 }
 
 fn in_one_transaction(run: &mut History, _: &mut Stream) {
@@ -105,7 +113,7 @@ fn a_commit_goes_to_the_call_that_is_answered_first() {
     // The first call waits for a lock of the second.
     let waits = |run: &mut History, stream: &mut Stream| {
         run.operations[0].answered_ns = run.operations[1].answered_ns.map(|at_ns| at_ns + 9_000);
-        stream.commits[1].unix_us += 100;
+        delay(&mut stream.commits[1], 100);
     };
     let run = streamed(
         |script| ["ann", "bob"].into_iter().for_each(|host| script.sql(host, "UPDATE jobs", 1)),
@@ -122,7 +130,7 @@ fn a_commit_is_found_although_the_clock_was_set_and_no_answer_came() {
         |script| script.sql("web", "INSERT jobs", 1),
         |run, stream| {
             run.clocks.step("db", 0, 60_000_000);
-            stream.commits[0].unix_us += 60_000_000;
+            delay(&mut stream.commits[0], 60_000_000);
             run.operations[0].answered_ns = None;
             run.outcomes[0].is_applied = false;
             run.row_writes.clear();
@@ -135,13 +143,15 @@ fn a_commit_is_found_although_the_clock_was_set_and_no_answer_came() {
 
 #[test]
 fn a_statement_stands_if_the_stream_may_lack_its_change() {
-    let adjustments: [fn(&mut History, &mut Stream); 3] = [
+    let adjustments: [fn(&mut History, &mut Stream); 4] = [
+        |_, stream| stream.omits_equal_values = true,
         |_, stream| stream.omitted_tables.push("app.public.jobs".into()),
         |_, stream| stream.read_ns = 0,
         |_, stream| {
-            stream
-                .commits
-                .push(Commit { unix_us: 1_000_000, edits: vec![edit("audit: - > id=1")] });
+            stream.commits.push(Commit {
+                time: CommitTime::Unix { us: 1_000_000 },
+                edits: vec![edit("audit: - > id=1")],
+            });
         },
     ];
     let update = |script: &mut Script| script.sql("web", "UPDATE jobs", 1);

@@ -4,7 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use super::rule::RuleId;
 use crate::cause::redelivery_behind;
-use crate::changes::RowVersions;
+use crate::changes::{KeyVersions, RowVersions, Versions};
 use crate::comparison::Difference;
 use crate::history::History;
 use crate::operation::Operation;
@@ -156,7 +156,12 @@ pub enum Evidence {
         statuses: [[Option<u16>; 2]; 3],
     },
     /// An answer, some keys or some files.
-    State { violation: Box<StateViolation>, reference: Arc<History>, compared: Compared },
+    State {
+        violation: Box<StateViolation>,
+        reference: Arc<History>,
+        compared: Compared,
+        versions: Option<KeyVersions>,
+    },
     /// The late write of a replaced worker.
     Takeover(Box<StaleEffect>),
     /// Two requests with ids to one of the system's own servers.
@@ -170,11 +175,12 @@ pub enum Evidence {
 }
 
 impl Evidence {
-    /// The versions of the row that ends wrong, if its store has reported them.
-    pub fn versions(&self) -> Option<&RowVersions> {
+    /// The versions of the row or key that ends wrong, if its store has reported them.
+    pub fn versions(&self) -> Option<Versions> {
         match self {
-            Self::Rows { versions, .. } => versions.as_ref(),
-            Self::Takeover(effect) => effect.versions.as_ref(),
+            Self::Rows { versions, .. } => versions.clone().map(Versions::Row),
+            Self::State { versions, .. } => versions.clone().map(Versions::Key),
+            Self::Takeover(effect) => effect.versions.clone(),
             _ => None,
         }
     }

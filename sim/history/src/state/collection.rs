@@ -9,6 +9,7 @@ use holdover_standin::words;
 use super::leaves::Leaf;
 use super::queues;
 use super::record::{Omission, PRESENCE, Record, Source};
+use crate::changes::KeyLog;
 use crate::comparison::{hide_replicas, mask_times, unix_s};
 use crate::text::ASSUMED_STATES;
 
@@ -96,6 +97,8 @@ pub struct State {
     pub redis_replicas: Vec<String>,
     /// Whether some Redis server was read, although it may have no key.
     pub has_redis: bool,
+    /// The logs of those servers.
+    pub key_logs: Vec<Arc<KeyLog>>,
     /// A second reading, which shows what the reads themselves change. Only one reference of a workload has it.
     pub repeated: Option<Box<State>>,
 }

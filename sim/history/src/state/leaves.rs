@@ -33,7 +33,7 @@ pub struct Leaf {
 }
 
 impl Leaf {
-    pub(super) fn new(path: &str, value: impl Into<String>) -> Self {
+    pub(crate) fn new(path: &str, value: impl Into<String>) -> Self {
         Self { path: path.into(), value: value.into(), is_declared: false }
     }
 }

@@ -6,7 +6,7 @@
 //! the attempt. Its [bursts](super::bursts) show when such an item has changed.
 
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use holdover_wire::redis::{self, KeyAccess};
@@ -17,7 +17,7 @@ use super::control::Control;
 use super::jobs::Jobs;
 use super::snapshot::{Collection, CollectionKind, Item, Snapshot, outer_field};
 use super::succession::{Rivals, Succession};
-use crate::changes::StoreChange;
+use crate::changes::{KeyChange, StoreChange};
 use crate::comparison::hide_replicas;
 use crate::history::History;
 use crate::operation::{Operation, Store};
@@ -123,6 +123,8 @@ pub(super) struct OldAttempt<'a> {
     pub(super) resumed_ns: u64,
     /// In order.
     pub(super) calls: Vec<LateCall>,
+    /// Its changes on each Redis server whose log shows them all, by that host's name.
+    pub(super) key_changes: BTreeMap<Arc<str>, Vec<KeyChange>>,
 }
 
 impl<'a> OldAttempt<'a> {
@@ -148,7 +150,8 @@ impl<'a> OldAttempt<'a> {
             let at_destination = at_destination.or(is_accepted.then_some(index));
             calls.push(LateCall { index, root, at_destination });
         }
-        Self { run, resumed_ns, calls }
+        let key_changes = super::logged::key_changes(run.history, &calls, resumed_ns);
+        Self { run, resumed_ns, calls, key_changes }
     }
 
     /// The time at which a call has been answered and committed.
@@ -175,7 +178,11 @@ impl<'a> OldAttempt<'a> {
 
     /// Those to a peer that does not report its changes.
     pub(super) fn unlogged_writes(&self) -> impl Iterator<Item = LateCall> {
-        self.writes().filter(|late| !self.run.history.logs_every_row_of(late.index))
+        self.writes().filter(|late| {
+            let peer = self.run.call(late.index).peer_name();
+            !self.run.history.logs_every_row_of(late.index)
+                && peer.is_none_or(|peer| !self.key_changes.contains_key(peer))
+        })
     }
 
     /// The items that it has changed between the runs that end as a period starts and ends. Only the worker stands still

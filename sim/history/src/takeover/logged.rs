@@ -1,12 +1,16 @@
 //! What the old attempt has changed on the servers that [report their changes](crate::changes).
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::late::{Evidence, LateChange, OldAttempt};
+use super::late::{Evidence, LateCall, LateChange, OldAttempt};
 use super::snapshot::{Collection, CollectionKind, Snapshot};
-use crate::changes::{StoreChange, Values};
+use crate::changes::{KeyChange, KeyChanges, StoreChange, Values};
 use crate::history::History;
+use crate::operation::Host;
 use crate::rows::{Row, Table};
+use crate::state::leaves::pattern;
+use crate::state::{Leaf, Source};
 use crate::text::group;
 
 impl OldAttempt<'_> {
@@ -62,6 +66,74 @@ impl OldAttempt<'_> {
         }
         changes
     }
+
+    /// One change for each key, with only the values that the attempt itself has added or removed.
+    pub(super) fn logged_key_changes(&self, snapshot: &Snapshot) -> Vec<LateChange> {
+        let mut changes = Vec::new();
+        let keys = self.key_changes.values().flat_map(|own| group(own, |change| &change.name));
+        for (name, versions) in keys {
+            let author = versions[versions.len() - 1].by.as_ref().and_then(|by| by.call);
+            let Some(call) = self.calls.iter().find(|late| Some(late.index) == author) else {
+                continue;
+            };
+            let Some(server) = &self.run.call(call.index).peer else { continue };
+            let old = versions[0].before.clone();
+            let new = versions.iter().fold(old.clone(), |key, change| applied_to_key(change, key));
+            let [before, after] = [old, new].map(|key| Some(snapshot.item_of_key(&key?)));
+            if before != after {
+                changes.push(LateChange {
+                    collection: Collection {
+                        kind: CollectionKind::Records(Source::Key),
+                        role: Arc::clone(&server.role),
+                        name: pattern(name),
+                    },
+                    key: name.clone(),
+                    before,
+                    after,
+                    call: *call,
+                    evidence: Evidence::Exclusive,
+                    logged: None,
+                });
+            }
+        }
+        changes
+    }
+}
+
+/// See [`OldAttempt::key_changes`].
+pub(super) fn key_changes(
+    run: &History,
+    calls: &[LateCall],
+    resumed_ns: u64,
+) -> BTreeMap<Arc<str>, Vec<KeyChange>> {
+    let calls: BTreeSet<_> = calls.iter().map(|late| late.index).collect();
+    let is_written = |server: &Host| {
+        let mut own = calls.iter().map(|call| &run.operations[*call]);
+        own.any(|call| call.is_write() && call.peer_name() == Some(&server.name))
+    };
+    let servers = KeyChanges::of(run, is_written);
+    let own = servers.iter().filter_map(|changes| {
+        Some((Arc::clone(&changes.server().name), changes.by_calls(&calls, resumed_ns)?))
+    });
+    own.collect()
+}
+
+fn applied_to_key(change: &KeyChange, key: Option<Vec<Leaf>>) -> Option<Vec<Leaf>> {
+    let (Some(mut leaves), Some(_), Some(_)) = (key, &change.before, &change.after) else {
+        return change.after.clone();
+    };
+    for (path, [lost, gained]) in change.differences() {
+        for value in lost {
+            // Another writer may have replaced the value that an earlier change has left.
+            let places = || (0..leaves.len()).filter(|place| leaves[*place].path == path);
+            let same = places().find(|place| leaves[*place].value == value);
+            if let Some(place) = same.or(places().next().filter(|_| !path.contains("[]"))) {
+                leaves.swap_remove(place);
+            }
+        }
+        leaves.extend(gained.into_iter().map(|value| Leaf::new(path, value)));
+    }
+    Some(leaves)
 }
 
 fn table_of<'a>(change: &StoreChange, run: &'a History) -> Option<&'a Table> {

@@ -12,7 +12,7 @@ use crate::comparison::mask_times;
 use crate::history::History;
 use crate::rows::{Column, Row, Table};
 use crate::state::leaves::{add_value, pattern};
-use crate::state::{Omission, PRESENCE, Source};
+use crate::state::{Leaf, Omission, PRESENCE, Source};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum CollectionKind {
@@ -127,6 +127,20 @@ impl Snapshot {
             }
         }
         (key.join(", "), item)
+    }
+
+    /// A key with these values.
+    pub(super) fn item_of_key(&self, leaves: &[Leaf]) -> Item {
+        let mut item = Item::new();
+        for leaf in leaves {
+            if let Some(value) = self.value(&leaf.value) {
+                item.entry(leaf.path.clone()).or_default().push(value);
+            }
+        }
+        for values in item.values_mut() {
+            values.sort_by(|one, other| one.text.cmp(&other.text));
+        }
+        item
     }
 
     fn add_table(&mut self, table: &Table) {

@@ -18,7 +18,7 @@ use super::late::{Evidence, LateCall, LateChange, OldAttempt, assigns, is_opaque
 use super::result::{Comparison, Difference, Weight, Worker};
 use super::snapshot::{Collection, CollectionKind, Item, Snapshot, Value, outer_field};
 use super::succession::{Rivals, Succession};
-use crate::changes::RowVersions;
+use crate::changes::{KeyVersions, RowVersions, Versions};
 use crate::check::NotJudged;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
@@ -93,8 +93,8 @@ pub struct StaleEffect {
     /// `None` if the data of its destination is not read.
     pub collection: Option<Collection>,
     pub changes: Vec<FieldChange>,
-    /// Those of the changed row, if its store has reported them.
-    pub versions: Option<RowVersions>,
+    /// Those of the changed row or key, if its store has reported them.
+    pub versions: Option<Versions>,
     /// Whether only a guess could make it bookkeeping.
     pub is_doubtful: bool,
 }
@@ -219,6 +219,7 @@ impl Judge<'_> {
 
     fn changes(&self) -> Result<Vec<LateChange>, NotJudged> {
         let mut changes = self.old.logged_changes(&self.scenes.before, &self.before);
+        changes.extend(self.old.logged_key_changes(&self.before));
         changes.extend(self.inferred_changes()?);
         changes.sort_by(|one, other| {
             (&one.collection, &one.key).cmp(&(&other.collection, &other.key))
@@ -636,9 +637,14 @@ impl Judge<'_> {
         }
     }
 
-    fn versions(&self, change: &LateChange) -> Option<RowVersions> {
+    fn versions(&self, change: &LateChange) -> Option<Versions> {
+        let end = &self.scenes.end;
+        if change.is_of_key() {
+            return KeyVersions::named(end, &change.collection.role, &change.key)
+                .map(Versions::Key);
+        }
         let columns = change.fields().into_iter().map(|field| outer_field(field).to_owned());
-        RowVersions::around(&self.scenes.end, change.logged.as_ref()?, columns.collect())
+        RowVersions::around(end, change.logged.as_ref()?, columns.collect()).map(Versions::Row)
     }
 
     fn of_change(&self, breach: StaleBreach, change: &LateChange) -> StaleEffect {

@@ -4,6 +4,7 @@
 //! that is in no table.
 
 mod http;
+mod log_files;
 mod mysql;
 mod password;
 mod postgres;
@@ -28,6 +29,7 @@ use crate::database::{Database, Engine};
 use crate::stand_in::facts::{Fact, Facts, ServerState};
 use crate::wire::site_role;
 use crate::world::World;
+pub(crate) use log_files::LogFiles;
 pub(crate) use records::Records;
 pub(crate) use server::Reader;
 
@@ -56,7 +58,7 @@ trait Store {
 fn store_of(engine: Engine) -> Rc<dyn Store> {
     match engine {
         Engine::Postgres => Rc::new(postgres::Postgres),
-        Engine::MySql => Rc::new(mysql::MySql),
+        Engine::MySql => Rc::new(mysql::MySql::default()),
         Engine::Sqlite => Rc::new(sqlite::Sqlite::default()),
         Engine::Redis | Engine::Files => unreachable!("`Records` reads the stores without rows"),
     }
@@ -67,13 +69,16 @@ type Read<'a> = Pin<Box<dyn Future<Output = Result<Contents, Unread>> + 'a>>;
 /// What one host has stored.
 struct Contents {
     tables: Vec<Table>,
-    /// A server's commits, or the reason why they were not read. `None` if its kind has no reader for them.
-    stream: Option<Result<Stream, String>>,
+    /// `None` for a file, whose changes come with its writes.
+    read_stream: Option<ReadStream>,
 }
+
+/// Returns a server's commits, or the reason why they cannot be read. They may be on its disk.
+type ReadStream = Box<dyn FnOnce(&World) -> Result<Stream, String>>;
 
 impl From<Vec<Table>> for Contents {
     fn from(tables: Vec<Table>) -> Self {
-        Self { tables, stream: None }
+        Self { tables, read_stream: None }
     }
 }
 
@@ -149,8 +154,7 @@ impl Databases {
         (!all.is_empty()).then(|| Self { all, stores, paths: RefCell::default() })
     }
 
-    /// Starts to follow the files. A run without a verdict does not need them.
-    pub(crate) fn watch_files(&self, world: &mut World) {
+    pub(super) fn watch_files(&self, world: &mut World) {
         for (engine, store) in &self.stores {
             let owners = self.all.iter().filter(|database| database.engine == *engine);
             store.watch(world, owners.cloned().collect());
@@ -199,7 +203,7 @@ impl Databases {
     }
 
     /// Joins the tables of the servers with those of the files, and applies the settings.
-    pub(crate) fn finish_reading(&self, reader: &Reader) -> Reading {
+    pub(crate) fn finish_reading(&self, reader: &Reader, world: &World) -> Reading {
         let mut reading = Reading::default();
         let mut is_complete = reader.is_done();
         let mut found = reader.take();
@@ -211,8 +215,10 @@ impl Databases {
         }
         let mut streams = Vec::new();
         for Found { source, tables } in &mut found {
-            match tables.as_mut().ok().and_then(|contents| contents.stream.take()) {
-                Some(Ok(stream)) => {
+            let Ok(contents) = tables else { continue };
+            match contents.read_stream.take().map(|read| read(world)) {
+                Some(Ok(mut stream)) => {
+                    stream.complete(&contents.tables);
                     let (host, read_ns) = (source.host.as_str().into(), reader.started_ns);
                     streams.push(Stream { host, read_ns, ..stream });
                 }

@@ -3,15 +3,17 @@
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use holdover_history::changes::KeyLog;
 use holdover_history::state::read_back::Read;
 use holdover_history::state::{FilePath, RECORDS_MAX, Record, Source};
-use holdover_history::stored_text;
+use holdover_history::{Host, HostKind, stored_text};
 
-use super::{Unread, http, redis, server};
+use super::{LogFiles, Unread, http, redis, server};
 use crate::database::{Database, Engine};
 use crate::wire::{ROW_READER, site_role};
 use crate::world::{RunEnd, World};
@@ -24,6 +26,8 @@ pub(crate) struct Records {
     pub(crate) unread: Vec<(Source, Arc<str>, String)>,
     /// The Redis servers whose primary is read instead.
     pub(crate) replicas: Vec<String>,
+    /// Each of the others, with its settings and the places of its keys in `all`.
+    servers: Vec<(Database, String, Range<usize>)>,
 }
 
 /// The hosts that have a store of one kind, each after its settings.
@@ -98,7 +102,11 @@ impl Records {
         }
         for (database, host) in servers {
             match server::with_retries(|| redis::records(&database, &host)).await {
-                Ok(keys) => records.all.extend(keys),
+                Ok(keys) => {
+                    let first = records.all.len();
+                    records.all.extend(keys);
+                    records.servers.push((database, host, first..records.all.len()));
+                }
                 Err(Unread::Failed(reason) | Unread::Refused(reason)) => {
                     records.unread.push((Source::Key, site_role(&host).into(), reason));
                 }
@@ -106,6 +114,31 @@ impl Records {
             }
         }
         records
+    }
+
+    /// Starts to follow the logs of the Redis servers.
+    pub(crate) fn watch(world: &mut World, stores: &[Database], logs: &LogFiles) {
+        let mut owners = stores.to_vec();
+        owners.retain(|store| store.engine == Engine::Redis && store.is_read());
+        if !owners.is_empty() {
+            logs.watch(world, owners, redis::LOG);
+        }
+    }
+
+    /// Those logs, as far as they exist. The settings must not yet have been applied to the keys.
+    pub(crate) fn key_logs(&self, world: &World, logs: &LogFiles) -> Vec<Arc<KeyLog>> {
+        let log = |(database, host, keys): &(Database, String, Range<usize>)| {
+            let [file] = logs.read(world, host).try_into().ok()?;
+            let (name, role) = (host.as_str().into(), site_role(host).into());
+            let database = database.clone();
+            Some(Arc::new(KeyLog {
+                server: Host { name, role, kind: HostKind::Server },
+                file,
+                keys: self.all[keys.clone()].to_vec(),
+                select: Arc::new(move |keys| drop(database.select_records(keys))),
+            }))
+        };
+        self.servers.iter().filter_map(log).collect()
     }
 
     /// Adds the files, apart from those of the `store_roles`, which have a database's own format.

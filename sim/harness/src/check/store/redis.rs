@@ -10,9 +10,14 @@ use resp_rs::resp2::{Frame, Parser, frame_to_bytes};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::Unread;
+use super::log_files::LogKind;
 use super::query::malformed;
 use crate::database::Database;
 use crate::wire::site_role;
+
+/// After a rewrite, the file has another number, and lacks what came before.
+pub(super) const LOG: LogKind =
+    LogKind { magic: b"*", has_name: |path| path.ends_with(b".1.incr.aof") };
 
 const CHUNK_BYTES: usize = 1 << 16;
 

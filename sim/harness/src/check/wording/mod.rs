@@ -223,7 +223,7 @@ impl Wording<'_> {
                 RaceWording { violation, contenders, statuses, stake, host, interface, secrets }
                     .words()
             }
-            Evidence::State { violation, reference, compared } => {
+            Evidence::State { violation, reference, compared, .. } => {
                 let role = &*violation.difference.id.role;
                 let host = settings.record_store(role).map_or(role, |store| &store.host);
                 let contenders = self.contenders;

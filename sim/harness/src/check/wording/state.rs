@@ -42,6 +42,21 @@ pub(crate) fn shown_name(name: &str, secrets: &Secrets) -> String {
     one_line(&format!("{shown:.NAME_CHARS_MAX$}{more}"))
 }
 
+/// A record, by its own name unless that may have a credential.
+pub(super) fn shown_record(name: &str, pattern: &str, secrets: &Secrets) -> String {
+    let is_plain = !name.split([':', '=', '&', '?', '.']).any(may_be_token)
+        && !credential::is_in_value("", name);
+    shown_name(if is_plain { name } else { pattern }, secrets)
+}
+
+/// A field of a key. Those of a hash such as `api_keys` may be named by the credentials themselves.
+pub(super) fn shown_field(pattern: &str, path: &str, secrets: &Secrets) -> String {
+    if credential::grants_access(pattern) && !pattern.ends_with('*') {
+        return "*".into();
+    }
+    shown_name(path, secrets)
+}
+
 /// The site of a failure, as a known one names it.
 pub(crate) fn site_label(id: &CollectionId, secrets: &Secrets) -> String {
     let kind = match id.source {
@@ -80,28 +95,20 @@ impl StateWording<'_> {
         }
     }
 
-    /// The fields of a hash such as `api_keys` may be named by the credentials themselves.
     fn path(&self, field: &FieldDifference) -> String {
         let id = &self.violation.difference.id;
-        if id.source == Source::Key
-            && credential::grants_access(&id.pattern)
-            && !id.pattern.ends_with('*')
-        {
-            return "*".into();
+        if id.source == Source::Key {
+            return shown_field(&id.pattern, &field.path, self.secrets);
         }
         shown_name(&field.path, self.secrets)
     }
 
-    /// The record, by its own name unless that may have a credential.
     fn place(&self) -> String {
         let difference = &self.violation.difference;
         let first = &difference.fields[0];
         let own = first.own.iter().chain(&first.usual).map(|value| &*value.record).next();
-        let is_plain = |name: &&str| {
-            !name.split([':', '=', '&', '?', '.']).any(may_be_token)
-                && !credential::is_in_value("", name)
-        };
-        let name = shown_name(own.filter(is_plain).unwrap_or(&difference.id.pattern), self.secrets);
+        let pattern = &difference.id.pattern;
+        let name = shown_record(own.unwrap_or(pattern), pattern, self.secrets);
         match difference.id.source {
             Source::Read => format!("the answer of {} to `{name}`", self.host),
             Source::Key => format!("the key `{name}` on {}", self.host),

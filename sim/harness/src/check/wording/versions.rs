@@ -1,24 +1,27 @@
-//! The versions of a row that ends wrong, each with its writer, and without credentials.
+//! The versions of a row or key that ends wrong, each with its writer, and without credentials.
 
 use std::sync::Arc;
 
 use holdover_events::text::one_line;
-use holdover_history::changes::{RowVersions, StoreChange, Values};
+use holdover_history::changes::{
+    Author, KeyChange, KeyVersions, RowVersions, StoreChange, Values, Versions,
+};
 
 use super::credential;
 use super::row_table::{MASKED, shown_value};
-use crate::evidence::Secrets;
+use super::state::{shown_field, shown_record};
+use crate::evidence::{Secrets, announces_credential};
 use crate::wire::Request;
 
 /// Of more versions, the first and the latest ones are shown.
 const VERSIONS_MAX: usize = 6;
 const COLUMNS_MAX: usize = 3;
 
-/// The lines for one row.
+/// The lines for one row or key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct VersionLines {
     /// Such as ``the row `7` of `orders` ``.
-    pub(crate) row: String,
+    pub(crate) subject: String,
     pub(crate) lines: Vec<VersionLine>,
 }
 
@@ -29,13 +32,19 @@ pub(crate) struct VersionLine {
     pub(crate) request: Option<(Arc<str>, Arc<Request>)>,
 }
 
-pub(crate) fn lines(versions: &RowVersions, secrets: &Secrets) -> VersionLines {
-    let wording = Wording { versions, secrets };
+pub(crate) fn lines(versions: &Versions, secrets: &Secrets) -> VersionLines {
+    match versions {
+        Versions::Row(versions) => RowWording { versions, secrets }.lines(),
+        Versions::Key(versions) => KeyWording::new(versions, secrets).lines(),
+    }
+}
+
+fn shown_lines<T>(changes: &[T], line: impl Fn(&T) -> VersionLine) -> Vec<VersionLine> {
     let mut lines = Vec::new();
-    let skipped = 1..(versions.changes.len() + 1).saturating_sub(VERSIONS_MAX);
-    for (place, change) in versions.changes.iter().enumerate() {
+    let skipped = 1..(changes.len() + 1).saturating_sub(VERSIONS_MAX);
+    for (place, change) in changes.iter().enumerate() {
         if skipped.len() < 2 || !skipped.contains(&place) {
-            lines.push(wording.line(change));
+            lines.push(line(change));
         } else if place == skipped.start {
             lines.push(VersionLine {
                 text: format!("({} more versions)", skipped.len()),
@@ -43,25 +52,119 @@ pub(crate) fn lines(versions: &RowVersions, secrets: &Secrets) -> VersionLines {
             });
         }
     }
-    let last = &versions.changes[versions.changes.len() - 1];
-    let row = last.after.as_ref().or(last.before.as_ref()).unwrap_or(&last.key);
-    let key: Vec<_> = last.key.keys().map(|column| wording.value(row, column)).collect();
-    let table = one_line(&secrets.mask(&versions.table));
-    VersionLines { row: format!("the row `{}` of `{table}`", key.join(", ")), lines }
+    lines
 }
 
-struct Wording<'a> {
+fn line(at_ns: u64, by: Option<&Author>, deed: &str, secrets: &Secrets) -> VersionLine {
+    let writer = match by {
+        Some(by) => one_line(&secrets.mask(&format!("{}'s `{}`", by.host.name, by.label))),
+        None => "the server".into(),
+    };
+    let at_ms = at_ns / 1_000_000;
+    VersionLine {
+        text: format!("at {}.{:03} s, {writer} {deed}", at_ms / 1_000, at_ms % 1_000),
+        request: by.and_then(|by| Some((Arc::clone(&by.host.role), by.request.clone()?))),
+    }
+}
+
+/// The first few of `count` parts.
+fn listed(parts: impl Iterator<Item = String>, count: usize) -> String {
+    let more = (count > COLUMNS_MAX).then(|| format!("and {} more", count - COLUMNS_MAX));
+    parts.take(COLUMNS_MAX).chain(more).collect::<Vec<_>>().join(", ")
+}
+
+struct KeyWording<'a> {
+    versions: &'a KeyVersions,
+    secrets: &'a Secrets,
+    /// Whether a value is the name of a credential, as in a list of settings.
+    names_credential: bool,
+}
+
+impl<'a> KeyWording<'a> {
+    fn new(versions: &'a KeyVersions, secrets: &'a Secrets) -> Self {
+        let names_credential = versions.names_credential
+            || versions.leaves().any(|leaf| announces_credential(&leaf.value));
+        Self { versions, secrets, names_credential }
+    }
+
+    fn lines(&self) -> VersionLines {
+        let KeyVersions { name, pattern, changes, .. } = self.versions;
+        let line =
+            |one: &KeyChange| line(one.at_ns, one.by.as_ref(), &self.deed(one), self.secrets);
+        VersionLines {
+            subject: format!("the key `{}`", shown_record(name, pattern, self.secrets)),
+            lines: shown_lines(changes, line),
+        }
+    }
+
+    fn deed(&self, change: &KeyChange) -> String {
+        if change.after.is_none() {
+            return if change.is_expiry { "let it expire" } else { "removed it" }.into();
+        }
+        let is_new = change.before.is_none();
+        let mut parts = Vec::new();
+        for (path, [lost, gained]) in change.differences() {
+            let field = shown_field(&self.versions.pattern, path, self.secrets);
+            if let ([old], [new]) = (&lost[..], &gained[..]) {
+                parts.push(("set", field, path, Some(*old), *new));
+                continue;
+            }
+            parts.extend(lost.into_iter().map(|old| ("removed", field.clone(), path, None, old)));
+            parts.extend(gained.into_iter().map(|new| ("added", field.clone(), path, None, new)));
+        }
+        let texts = parts.iter().map(|(verb, field, path, old, value)| {
+            let value = self.value(path, value);
+            let text = match old {
+                Some(old) => format!("{field} from {} to {value}", self.value(path, old)),
+                None if *path == "[]" => format!("the member {value}"),
+                None => format!("{field} = {value}"),
+            };
+            if is_new { text } else { format!("{verb} {text}") }
+        });
+        let text = listed(texts, parts.len());
+        match (is_new, text.is_empty()) {
+            (true, true) => "added it".into(),
+            (true, false) => format!("added it with {text}"),
+            (false, true) => "changed its order".into(),
+            (false, false) => text,
+        }
+    }
+
+    /// A field that is a credential in one version is masked in all.
+    fn value(&self, path: &str, value: &str) -> String {
+        let mut own = self.versions.leaves().filter(|leaf| leaf.path == path);
+        let name = &self.versions.name;
+        if own.any(|leaf| credential::is_in_record(name, path, &leaf.value, self.names_credential))
+        {
+            MASKED.into()
+        } else {
+            shown_value("", Some(value), self.secrets)
+        }
+    }
+}
+
+struct RowWording<'a> {
     versions: &'a RowVersions,
     secrets: &'a Secrets,
 }
 
-impl Wording<'_> {
-    fn line(&self, change: &StoreChange) -> VersionLine {
-        let writer = match &change.by {
-            Some(by) => one_line(&self.secrets.mask(&format!("{}'s `{}`", by.host.name, by.label))),
-            None => format!("{} itself", change.store),
-        };
-        let deed = match (&change.before, &change.after) {
+impl RowWording<'_> {
+    fn lines(&self) -> VersionLines {
+        let RowVersions { table, changes, .. } = self.versions;
+        let last = &changes[changes.len() - 1];
+        let row = last.after.as_ref().or(last.before.as_ref()).unwrap_or(&last.key);
+        let key: Vec<_> = last.key.keys().map(|column| self.value(row, column)).collect();
+        let table = one_line(&self.secrets.mask(table));
+        VersionLines {
+            subject: format!("the row `{}` of `{table}`", key.join(", ")),
+            lines: shown_lines(changes, |one| {
+                line(one.at_ns, one.by.as_ref(), &self.deed(one), self.secrets)
+            }),
+        }
+    }
+
+    fn deed(&self, change: &StoreChange) -> String {
+        match (&change.before, &change.after) {
             (Some(before), Some(after)) => {
                 let updated: Vec<_> = change.updated_columns().collect();
                 let cells = self.cells(
@@ -91,14 +194,7 @@ impl Wording<'_> {
                 if cells.is_empty() { "added it".into() } else { format!("added it with {cells}") }
             }
             (_, None) => "removed it".into(),
-        };
-        let at_ms = change.at_ns / 1_000_000;
-        let text = format!("at {}.{:03} s, {writer} {deed}", at_ms / 1_000, at_ms % 1_000);
-        let request = change
-            .by
-            .as_ref()
-            .and_then(|by| Some((Arc::clone(&by.host.role), by.request.clone()?)));
-        VersionLine { text, request }
+        }
     }
 
     /// The columns that end wrong come first, and times last.
@@ -110,12 +206,10 @@ impl Wording<'_> {
         let RowVersions { columns, differing_columns, .. } = self.versions;
         let mut wanted: Vec<_> = columns.iter().filter(|column| is_wanted(&column.name)).collect();
         wanted.sort_by_key(|column| (!differing_columns.contains(&column.name), column.is_time));
-        let cells = wanted.iter().take(COLUMNS_MAX).map(|column| {
+        let cells = wanted.iter().map(|column| {
             format!("{} {}", one_line(&self.secrets.mask(&column.name)), describe(&column.name))
         });
-        let more =
-            wanted.len().checked_sub(COLUMNS_MAX + 1).map(|more| format!("and {} more", more + 1));
-        cells.chain(more).collect::<Vec<_>>().join(", ")
+        listed(cells, wanted.len())
     }
 
     /// A cell that is a credential in one version is masked in all.

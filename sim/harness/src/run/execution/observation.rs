@@ -81,7 +81,7 @@ impl<'a> Execution<'a> {
         let reader = databases.start_reading(&mut self.world);
         self.advance(start)?;
         self.advance(|world| reader.wait(world))?;
-        let reading = databases.finish_reading(&reader);
+        let reading = databases.finish_reading(&reader, &self.world);
         if !settings.retried_clients.is_empty() || settings.has_state() {
             self.latest_tables.clone_from(&reading.tables);
         }

@@ -107,11 +107,8 @@ impl<'a> Trial<'a> {
     pub(super) fn execute(&mut self, purpose: Purpose<'_>) -> Result<(), Finding> {
         let Execution { system, plan, settings, world, .. } = &mut self.execution;
         let is_only_observed = system.skips_verdict() && system.boot_seed(plan).is_some();
-        if let Some(databases) = &settings.databases
-            && (matches!(purpose, Purpose::Refer { .. } | Purpose::Serve(_))
-                || !system.skips_verdict())
-        {
-            databases.watch_files(world);
+        if matches!(purpose, Purpose::Refer { .. } | Purpose::Serve(_)) || !system.skips_verdict() {
+            settings.watch_files(world);
         }
         if matches!(purpose, Purpose::Refer { .. } | Purpose::Serve(_)) {
             self.execution.skip_looking_for_jobs();

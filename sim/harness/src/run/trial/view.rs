@@ -163,7 +163,7 @@ impl<'a, 'b> View<'a, 'b> {
             Diagnosis::new(rule.clone(), site, &reference.recipe, &reference.history, &steps);
         if let Some(versions) = evidence.versions() {
             diagnosis.add_versions(
-                versions,
+                &versions,
                 &reference.history,
                 &self.execution.borrow().world.secrets(),
             );

@@ -65,6 +65,9 @@ const PARTITIONS: &str = "SELECT pg_partition_root(oid), concat_ws('.', relnames
 /// Data is prepared without commit times, so only the run's own rows have one.
 const IS_CHANGED: &str = "pg_xact_commit_timestamp(xmin) IS NOT NULL";
 
+/// The server streams only what is on its disk. Without `synchronous_commit`, that takes up to 0.6 s by default.
+const FLUSH_NS: u64 = 1_000_000_000;
+
 const NO_SLOT: &str = "only the preset keeps them, with `wal_level = logical`, ten replication slots and the plugin \
     `test_decoding`";
 
@@ -94,8 +97,11 @@ async fn contents(source: &Source) -> Result<Contents, Unread> {
     let has_commit_times = is_set(facts, 1);
     let slot_owner = slot.iter().flatten().flatten().next();
     let mut tables = Vec::new();
-    let mut stream =
-        if slot_owner.is_some() { Ok(Stream::default()) } else { Err(NO_SLOT.to_owned()) };
+    let mut stream = if slot_owner.is_some() {
+        Ok(Stream { lag_ns: FLUSH_NS, ..Stream::default() })
+    } else {
+        Err(NO_SLOT.to_owned())
+    };
     let others = databases.iter().flatten().flatten().map(String::as_str).chain(["postgres"]);
     let mut first_session = Some(session);
     for name in [first].into_iter().chain(others.filter(|name| *name != first)) {
@@ -126,10 +132,7 @@ async fn contents(source: &Source) -> Result<Contents, Unread> {
         tables.extend(own);
         session.close().await?;
     }
-    if let Ok(stream) = &mut stream {
-        stream.complete(&tables);
-    }
-    Ok(Contents { tables, stream: Some(stream) })
+    Ok(Contents { tables, read_stream: Some(Box::new(|_| stream)) })
 }
 
 /// Whether a column of the first row is true, or a setting that is on.

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use holdover_engine::world::guest::CHANGE_SLOT;
-use holdover_history::changes::{Commit, Edit, Values};
+use holdover_history::changes::{Commit, CommitTime, Edit, Values};
 use holdover_history::rows::Row;
 use jiff::Timestamp;
 
@@ -104,7 +104,8 @@ fn decode<'a>(
             let time: Timestamp = time.strip_suffix(')')?.parse().ok()?;
             if !edits.is_empty() {
                 let edits = std::mem::take(&mut edits);
-                commits.push(Commit { unix_us: time.as_microsecond(), edits });
+                commits
+                    .push(Commit { time: CommitTime::Unix { us: time.as_microsecond() }, edits });
             }
         } else {
             edits.extend(edits_of(line.strip_prefix("table ")?, database, &relations)?);
@@ -240,7 +241,7 @@ mod tests {
         };
         let lines = lines.iter().copied().chain(["COMMIT (at 2026-01-01 00:00:01.25+00)"]);
         let commit = decode("app", vec![column("id"), column("note")], lines)?.commits.pop()?;
-        assert_eq!(commit.unix_us, 1_767_225_601_250_000);
+        assert_eq!(commit.time, CommitTime::Unix { us: 1_767_225_601_250_000 });
         Some(commit.edits)
     }
 

@@ -1,12 +1,20 @@
-//! Reads the rows of a MariaDB or MySQL server, with the text queries of its protocol.
+//! Reads the rows of a MariaDB or MySQL server, with the text queries of its protocol, and the changes that have led to them.
+
+mod binlog;
+mod columns;
 
 use holdover_engine::net::TcpStream;
+use holdover_history::changes::Stream;
 use holdover_history::rows::{Extent, Row, Table};
 use holdover_history::stored_text;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
+use self::columns::{Cursor, Form, Forms};
+use super::log_files::LogFiles;
 use super::query::{Listed, listed_tables, malformed, without_reader};
 use super::{Contents, Read, Source, Store, Unread, password};
+use crate::database::Database;
+use crate::world::World;
 
 /// `CLIENT_LONG_PASSWORD`, `CLIENT_PROTOCOL_41` and `CLIENT_SECURE_CONNECTION`.
 const CAPABILITIES: u32 = 0x8201;
@@ -66,16 +74,41 @@ const CATALOGUE: &str = "SELECT concat('`', replace(table_schema, '`', '``'), '`
     AND tables.table_schema NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys') \
     ORDER BY 1, ordinal_position";
 
-pub(super) struct MySql;
+/// The tables of which the binary log lacks changes, because a foreign key makes those or a crash may undo them, or
+/// whose keys it has in another form.
+const OMITTED: &str = "SELECT concat(constraint_schema, '.', table_name) FROM information_schema.referential_constraints \
+    WHERE constraint_schema NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys') \
+    AND (delete_rule NOT IN ('RESTRICT', 'NO ACTION') OR update_rule NOT IN ('RESTRICT', 'NO ACTION')) \
+    UNION SELECT concat(table_schema, '.', table_name) FROM information_schema.tables \
+    WHERE table_schema NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys') \
+    AND (engine <> 'InnoDB' OR table_type = 'SYSTEM VERSIONED')";
+
+/// The columns whose values the log does not suffice to print, each with its table's path, its type, and whether it is
+/// in the primary key.
+const ODD_COLUMNS: &str = "SELECT concat(table_schema, '.', table_name), column_name, data_type, column_key = 'PRI' \
+    FROM information_schema.columns WHERE table_schema NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys') \
+    AND (data_type IN ('binary', 'uuid', 'inet4', 'inet6', 'float', 'double') OR column_type LIKE '%zerofill%' \
+    OR character_set_name NOT IN ('ascii', 'utf8', 'utf8mb3', 'utf8mb4'))";
+
+const NO_LOG: &str = "only the preset keeps them, unless its settings have a binary log, an init file or weaker commits";
+
+#[derive(Default)]
+pub(super) struct MySql {
+    logs: LogFiles,
+}
 
 impl Store for MySql {
     fn tables<'a>(&'a self, source: &'a Source) -> Read<'a> {
-        Box::pin(async { tables(source).await.map(Contents::from) })
+        Box::pin(contents(source, self.logs.clone()))
+    }
+
+    fn watch(&self, world: &mut World, owners: Vec<Database>) {
+        self.logs.watch(world, owners, binlog::LOG);
     }
 }
 
-/// The tables of every database.
-async fn tables(source: &Source) -> Result<Vec<Table>, Unread> {
+/// The tables and the changes of every database.
+async fn contents(source: &Source, logs: LogFiles) -> Result<Contents, Unread> {
     let mut session = Session::open(source).await?;
     session.check_replication(source).await?;
     for setting in SETTINGS {
@@ -96,8 +129,19 @@ async fn tables(source: &Source) -> Result<Vec<Table>, Unread> {
         let name = "tables without a grant";
         tables.push(Table::empty(&source.role(), name.into(), name.into(), Extent::Forbidden));
     }
+    let (omitted_tables, forms) =
+        if logs.exist(&source.host) { session.oddities().await? } else { Default::default() };
     session.send(0, &[QUIT]).await?;
-    Ok(tables)
+    let host = source.host.clone();
+    let read_stream = move |world: &World| {
+        let files = logs.read(world, &host);
+        if files.is_empty() {
+            return Err(NO_LOG.into());
+        }
+        let commits = binlog::commits(&files, &forms)?;
+        Ok(Stream { commits, omitted_tables, omits_equal_values: true, ..Stream::default() })
+    };
+    Ok(Contents { tables, read_stream: Some(Box::new(read_stream)) })
 }
 
 struct Session {
@@ -180,6 +224,24 @@ impl Session {
         Ok(listed)
     }
 
+    /// The paths of the tables whose changes the binary log does not show exactly, and what it lacks about the others.
+    async fn oddities(&mut self) -> Result<(Vec<String>, Forms), Unread> {
+        let mut omitted: Vec<_> =
+            self.query(OMITTED).await?.into_iter().flatten().flatten().collect();
+        let mut forms = Forms::new();
+        for column in self.query(ODD_COLUMNS).await? {
+            let values: Vec<_> = column.into_iter().flatten().collect();
+            let [path, name, kind, is_key] = <[_; 4]>::try_from(values).map_err(|_| malformed())?;
+            match &*kind {
+                "binary" => drop(forms.insert((path, name), Form::Binary)),
+                "uuid" => drop(forms.insert((path, name), Form::Uuid)),
+                _ if is_key == "1" => omitted.push(path),
+                _ => {}
+            }
+        }
+        Ok((omitted, forms))
+    }
+
     async fn query(&mut self, statement: &str) -> Result<Vec<Row>, Unread> {
         self.send(0, &[&[QUERY], statement.as_bytes()].concat()).await?;
         let mut rows = Vec::new();
@@ -255,21 +317,16 @@ fn proof(plugin: &str, password: &str, nonce: &[u8]) -> Result<Vec<u8>, Unread> 
     }
 }
 
-fn row(mut packet: &[u8]) -> Option<Row> {
+fn row(packet: &[u8]) -> Option<Row> {
+    let mut rest = Cursor(packet);
     let mut row = Row::new();
-    while let Some(first) = packet.split_off_first().copied() {
-        let length_bytes = match first {
-            NULL => {
-                row.push(None);
-                continue;
-            }
-            0xfc => packet.split_off(..2)?,
-            0xfd => packet.split_off(..3)?,
-            0xfe => packet.split_off(..8)?,
-            _ => &[first],
-        };
-        let length = length_bytes.iter().rev().fold(0, |high, byte| high << 8 | usize::from(*byte));
-        row.push(Some(stored_text::of_value(packet.split_off(..length)?)));
+    while let Some(first) = rest.0.first() {
+        if *first == NULL {
+            rest.take(1);
+            row.push(None);
+        } else {
+            row.push(Some(stored_text::of_value(rest.field()?)));
+        }
     }
     Some(row)
 }

@@ -1,0 +1,68 @@
+//! MariaDB says what each statement has changed, and its log does not change what the server does.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+use std::fs;
+
+use holdover::process::MySql;
+use tempfile::TempDir;
+
+use super::folder;
+use super::lost_work::assert_run;
+use super::tools::is_installed;
+
+const SCHEMA: &str = "CREATE TABLE accounts (name varchar(20) PRIMARY KEY, cents int);
+    INSERT INTO accounts VALUES ('ann', 0);
+    CREATE VIEW open_accounts AS SELECT * FROM accounts WHERE cents >= 0;
+    DELIMITER //
+    CREATE FUNCTION deposit(amount int, kept int) RETURNS int
+        BEGIN UPDATE accounts SET cents = kept * cents + amount; RETURN 1; END //";
+
+/// Its client repeats `statement` until that has succeeded. `keys` are further ones of the server.
+fn bank(statement: &str, keys: &str) -> TempDir {
+    let folder = folder();
+    let client = "mariadb --no-defaults --skip-reconnect -h db -u root app -e";
+    let file = format!(
+        "name = 'bank'
+         [clients.app]
+         command = ['sh', '-c', 'until timeout 3 {client} \"$0\"; do sleep 1; done', {statement:?}]
+         after = 'db'
+         [hosts.db]
+         service = 'mysql'
+         init = 'schema.sql'
+         {keys}"
+    );
+    fs::write(folder.path().join("holdover.toml"), file).unwrap();
+    fs::write(folder.path().join("schema.sql"), SCHEMA).unwrap();
+    folder
+}
+
+#[test]
+fn a_deposit_through_a_view_or_a_function_is_doubled() {
+    if !is_installed(MySql::new().locate()) {
+        return;
+    }
+    let doubled = ["FAILS bank: same-data", "the row `ann`", "set cents from 25 to 50"];
+    for (label, doubles, once) in [
+        (
+            "UPDATE open_accounts",
+            "UPDATE open_accounts SET cents = cents + 25",
+            "UPDATE open_accounts SET cents = 25",
+        ),
+        ("SELECT deposit", "SELECT deposit(25, 1)", "SELECT deposit(25, 0)"),
+    ] {
+        let fault = format!("lose a response db -> app at {label}");
+        assert_run(bank(doubles, "").path(), &fault, 1, &doubled);
+        assert_run(bank(once, "").path(), &fault, 0, &["rule same-data: holds"]);
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_server_without_the_log_is_named() {
+    if is_installed(MySql::new().locate()) {
+        let folder = bank("UPDATE accounts SET cents = 25", "settings.skip-log-bin = 'on'");
+        let fault = "lose a response db -> app at UPDATE accounts";
+        assert_run(folder.path(), fault, 0, &["the changes of db were not read"]);
+    }
+}

@@ -1,0 +1,190 @@
+//! Finds the call behind each unit of Redis's append-only file.
+//!
+//! The server writes a unit after its call has arrived, and before it answers. Among the calls that are open then, the
+//! author is the one that has sent those very commands, or else one that Redis turns into them, or else a script. If that
+//! leaves several, the one that has all the others' words of the unit and more is the author. Otherwise there is a doubt.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use holdover_wire::redis;
+use memchr::memmem;
+
+use super::command::Command;
+use crate::history::History;
+use crate::operation::{Kind, Operation};
+use crate::transaction::transactions;
+
+/// Each command in the file, with those that Redis replaces by it.
+const REPLACED: [(&str, &[&str]); 14] = [
+    ("DEL", REMOVE_KEY),
+    ("HSET", &["HINCRBYFLOAT"]),
+    ("LMOVE", &["BLMOVE"]),
+    ("LPOP", &["BLMPOP", "BLPOP", "LMPOP"]),
+    ("RPOP", &["BLMPOP", "BRPOP", "LMPOP"]),
+    ("RPOPLPUSH", &["BRPOPLPUSH"]),
+    ("SET", &["GETSET", "INCRBYFLOAT", "PSETEX", "SET", "SETEX"]),
+    ("SREM", &["SPOP"]),
+    ("UNLINK", REMOVE_KEY),
+    ("XADD", &["XADD"]),
+    ("XTRIM", &["XTRIM"]),
+    ("ZADD", &["GEOADD"]),
+    ("ZPOPMAX", &["BZMPOP", "BZPOPMAX", "ZMPOP"]),
+    ("ZPOPMIN", &["BZMPOP", "BZPOPMIN", "ZMPOP"]),
+];
+
+const REMOVE_KEY: &[&str] =
+    &["EXPIRE", "EXPIREAT", "GETDEL", "GETEX", "PEXPIRE", "PEXPIREAT", "SPOP"];
+
+/// The words of this many arguments suffice to tell two scripts apart.
+const WORDS_MAX: usize = 64;
+
+/// How well a call explains a command of the file.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fit {
+    None,
+    Script,
+    Replaced,
+    Same,
+}
+
+/// The calls of a transaction, or a single one. The last has carried them out.
+struct Batch {
+    calls: Vec<(usize, Command)>,
+    arrived_ns: u64,
+    /// The time of its answer, or else of the server's next stop.
+    until_ns: u64,
+    is_answered: bool,
+}
+
+/// The calls to one server that have not yet been found to be an author.
+pub(super) struct Authors<'a> {
+    operations: &'a [Operation],
+    /// The latest comes first.
+    later: Vec<Batch>,
+    open: Vec<Batch>,
+    /// The calls that may have made another's unit, or may not have made their own.
+    pub(super) doubtful: BTreeSet<usize>,
+}
+
+impl<'a> Authors<'a> {
+    pub(super) fn new(run: &'a History, host: &str) -> Self {
+        let operations = &run.operations;
+        let stops_ns = run.stops_ns.get(host).map_or(&[][..], Vec::as_slice);
+        let deliveries = operations.iter().map(|call| &call.delivery);
+        let all = transactions(deliveries.map(|one| (one.connection, one.is_uncommitted)));
+        let batch = |calls: Vec<usize>| {
+            let last = &operations[*calls.last()?];
+            let is_own = last.kind == Kind::Call && last.peer_name() == Some(host);
+            let arrived_ns = last.delivery.arrived_ns.filter(|_| is_own)?;
+            let next_stop = || stops_ns.iter().copied().find(|at_ns| *at_ns >= arrived_ns);
+            let command = |call: usize| {
+                let operation = &operations[call];
+                let sent = Bytes::from(operation.is_write().then(|| operation.sent.concat())?);
+                let is_vain = redis::has_changed_nothing(&sent, &operation.returned.concat());
+                Some((call, Command::take(&mut sent.clone()).filter(|_| !is_vain)?))
+            };
+            let calls: Vec<_> = calls.into_iter().filter_map(command).collect();
+            (!calls.is_empty() && !last.delivery.is_uncommitted).then(|| Batch {
+                calls,
+                arrived_ns,
+                until_ns: last.answered_ns.or_else(next_stop).unwrap_or(u64::MAX),
+                is_answered: last.answered_ns.is_some(),
+            })
+        };
+        let mut later: Vec<_> = all.into_iter().filter_map(batch).collect();
+        later.sort_by_key(|batch| Reverse((batch.arrived_ns, batch.calls[0].0)));
+        Self { operations, later, open: Vec::new(), doubtful: BTreeSet::new() }
+    }
+
+    /// The call behind each command of the next unit. `None` if no call fits.
+    pub(super) fn of_unit(&mut self, commands: &[&Command], at_ns: u64) -> Option<Vec<usize>> {
+        while let Some(batch) = self.later.pop_if(|batch| batch.arrived_ns <= at_ns) {
+            self.open.push(batch);
+        }
+        self.open.retain(|batch| batch.until_ns >= at_ns);
+        let mut fitting: Vec<_> = (0..self.open.len())
+            .filter_map(|place| Some((place, assign(&self.open[place], commands)?)))
+            .collect();
+        let best_fit = fitting.iter().map(|(_, (fit, _))| *fit).max()?;
+        fitting.retain(|(_, (fit, _))| *fit == best_fit);
+        // The server answers all that it has carried out before it goes on, so a later answer is to a later command.
+        let first_ns = fitting.iter().map(|(place, _)| self.open[*place].until_ns).min()?;
+        fitting.retain(|(place, _)| {
+            let batch = &self.open[*place];
+            batch.until_ns == first_ns || !batch.is_answered
+        });
+        let mut winner = 0;
+        if fitting.len() > 1 {
+            let words: Vec<_> =
+                fitting.iter().map(|(place, _)| self.words(&self.open[*place], commands)).collect();
+            let rank = |one: &usize| (words[*one].len(), self.open[fitting[*one].0].is_answered);
+            winner = (0..fitting.len()).rev().max_by_key(rank)?;
+            let is_beaten = |other: usize| {
+                other == winner
+                    || words[other].is_subset(&words[winner]) && words[other] != words[winner]
+            };
+            if !(0..fitting.len()).all(is_beaten) {
+                let calls = fitting.iter().flat_map(|(place, _)| &self.open[*place].calls);
+                self.doubtful.extend(calls.map(|(call, _)| call));
+            }
+        }
+        let (place, (_, calls)) = fitting.swap_remove(winner);
+        self.open.remove(place);
+        Some(calls)
+    }
+
+    /// The arguments of a unit that a batch has sent or received.
+    fn words<'c>(&self, batch: &Batch, commands: &[&'c Command]) -> BTreeSet<&'c Bytes> {
+        let calls = batch.calls.iter().map(|(call, _)| &self.operations[*call]);
+        let texts: Vec<_> =
+            calls.flat_map(|call| [call.sent.concat(), call.returned.concat()]).collect();
+        let words = commands.iter().flat_map(|command| &command.arguments).take(WORDS_MAX);
+        words.filter(|word| texts.iter().any(|text| memmem::find(text, word).is_some())).collect()
+    }
+}
+
+/// The call of a batch behind each command, in order, after the worst fit among those.
+fn assign(batch: &Batch, commands: &[&Command]) -> Option<(Fit, Vec<usize>)> {
+    let mut worst = Fit::Same;
+    let mut places = Vec::<usize>::new();
+    for command in commands {
+        // A script has many commands, and so may `SPOP`. Any other call has one.
+        let latest = places.last().copied();
+        let later = latest.map_or(0, |place| place + 1)..batch.calls.len();
+        let (mut best_fit, mut best_place) = (Fit::None, 0);
+        for place in later.chain(latest) {
+            let fit = fit(&batch.calls[place].1, command);
+            if fit > best_fit || fit == Fit::Script && best_fit == fit && Some(place) == latest {
+                (best_fit, best_place) = (fit, place);
+            }
+            if fit > Fit::Script {
+                break;
+            }
+        }
+        worst = worst.min(best_fit);
+        places.push(best_place);
+    }
+    (worst != Fit::None)
+        .then(|| (worst, places.iter().map(|place| batch.calls[*place].0).collect()))
+}
+
+fn fit(sent: &Command, written: &Command) -> Fit {
+    let is_replaced = |(name, originals): &(&str, &[&str])| {
+        *name == written.name && originals.contains(&&*sent.name)
+    };
+    // A transaction may have a `SET` with a condition that has failed.
+    let kept_count = if sent.name == "SET" { 2 } else { 1 };
+    let has_key =
+        written.arguments.iter().take(kept_count).all(|word| sent.arguments.contains(word));
+    if sent == written {
+        Fit::Same
+    } else if matches!(&*sent.name, "EVAL" | "EVALSHA" | "FCALL") {
+        Fit::Script
+    } else if has_key && REPLACED.iter().any(is_replaced) {
+        Fit::Replaced
+    } else {
+        Fit::None
+    }
+}
