@@ -1,4 +1,4 @@
-//! MariaDB says what each statement has changed, and its log does not change what the server does.
+//! MariaDB says what each statement has changed, whatever its text and its row count suggest.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
@@ -13,6 +13,7 @@ use super::tools::is_installed;
 
 const SCHEMA: &str = "CREATE TABLE accounts (name varchar(20) PRIMARY KEY, cents int);
     INSERT INTO accounts VALUES ('ann', 0);
+    CREATE TABLE deposits (cents int);
     CREATE VIEW open_accounts AS SELECT * FROM accounts WHERE cents >= 0;
     DELIMITER //
     CREATE FUNCTION deposit(amount int, kept int) RETURNS int
@@ -64,5 +65,15 @@ fn a_server_without_the_log_is_named() {
         let folder = bank("UPDATE accounts SET cents = 25", "settings.skip-log-bin = 'on'");
         let fault = "lose a response db -> app at UPDATE accounts";
         assert_run(folder.path(), fault, 0, &["the changes of db were not read"]);
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_write_counts_although_its_session_keeps_it_out_of_the_log() {
+    if is_installed(MySql::new().locate()) {
+        let folder = bank("SET sql_log_bin = 0; INSERT INTO deposits VALUES (25)", "");
+        let fault = "lose a response db -> app at INSERT deposits";
+        assert_run(folder.path(), fault, 1, &["a write to it was repeated"]);
     }
 }

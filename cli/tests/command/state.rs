@@ -8,7 +8,7 @@ use holdover::process::Redis;
 use tempfile::TempDir;
 
 use super::light_http::write_script;
-use super::lost_work::assert_run;
+use super::lost_work::{assert_output, assert_run};
 use super::tools::is_installed;
 use super::{folder, holdover};
 
@@ -105,7 +105,8 @@ fn each_type_of_key_is_compared_unless_it_expires() {
         } else {
             let key = format!("the key `{kind}:ann`");
             let parts = [&*format!("{key} on redis"), &format!("versions of {key}"), version];
-            assert_run(folder.path(), LOST, 1, &parts);
+            let report = assert_output(folder.path(), &["run", "--fault", LOST], 1, &parts);
+            assert!(!report.contains("hunter"), "{report}");
         }
         ignored.push(format!("{kind}:*"));
     }

@@ -32,6 +32,7 @@ def store(deposit):
         light_http.request("api", "POST", "/charges", json.dumps({"cents": deposit["cents"]}), {})
     elif STORE == "redis":
         redis("INCRBY", "string:ann", "30")
+        redis("HSET", "hash:ann", "smtp", "hunter" + "three")
         redis("HINCRBY", "hash:ann", "cents", "30")
         redis("RPUSH", "list:ann", json.dumps(deposit))
         redis("SADD", "set:ann", json.dumps({"cents": 30, "id": len(deposits)}))

@@ -40,6 +40,8 @@ pub const WRITE: &str = "write";
 pub(super) struct Disk {
     pub(super) files: Files,
     filesystem: Filesystem,
+    /// The one on which its host's program relies, whatever the others have.
+    required_filesystem: Option<Filesystem>,
     /// Whether the host is an external process, whose supervisor mirrors its files here.
     pub(super) is_external: bool,
     /// The files of the initial image.
@@ -153,6 +155,10 @@ impl Disk {
     pub(super) fn process_killed(&mut self) {
         (self.blocks_until_ns, self.delay_ns) = (0, 0);
         self.at_death.get_or_insert_with(|| self.files.snapshot());
+    }
+
+    pub(super) fn require_filesystem(&mut self, filesystem: Filesystem) {
+        (self.filesystem, self.required_filesystem) = (filesystem, Some(filesystem));
     }
 
     /// Loses all changes that the filesystem may lose, except for a prefix of the last write.

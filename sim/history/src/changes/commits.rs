@@ -7,10 +7,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::statements::{Statement, may_make, writes_table};
-use super::stream::{Commit, CommitTime, Stream};
+use holdover_wire::Change;
+
+use super::statements::{Statement, may_make, names_as_target};
+use super::stream::{Commit, CommitTime, Edit, Stream};
 use crate::history::History;
 use crate::operation::{Kind, Operation, Store};
+use crate::rows::table::{Table, bare_name};
 use crate::transaction::transactions;
 
 /// [`WallClocks`](crate::WallClocks) knows a clock with a fault only to the millisecond.
@@ -34,7 +37,11 @@ struct Span {
 }
 
 /// The origin of each commit. `None` for one that is later than the history.
-pub(super) fn origins(history: &History, stream: &Stream) -> Vec<Option<Origin>> {
+pub(super) fn origins(
+    history: &History,
+    stream: &Stream,
+    tables: &[&Table],
+) -> Vec<Option<Origin>> {
     let operations = &history.operations;
     let deliveries = operations.iter().map(|call| &call.delivery);
     let all = transactions(deliveries.map(|one| (one.connection, one.is_uncommitted)));
@@ -47,7 +54,8 @@ pub(super) fn origins(history: &History, stream: &Stream) -> Vec<Option<Origin>>
     spans.sort_by_key(|span| Reverse(span.from_us));
     let unix_us = |commit: &Commit| match commit.time {
         CommitTime::Unix { us } => us,
-        CommitTime::Run { ns } => clock_us(ns),
+        // That is the start of the server's turn, and the turn before has ended then with its answers.
+        CommitTime::Run { ns } => clock_us(ns) + 1,
     };
     let mut order: Vec<_> = stream.commits.iter().enumerate().collect();
     order.sort_by_key(|(_, commit)| unix_us(commit));
@@ -62,12 +70,16 @@ pub(super) fn origins(history: &History, stream: &Stream) -> Vec<Option<Origin>>
         open.retain(|span| span.until_us.saturating_add(TOLERANCE_US) >= unix_us);
         let rank = |span: &Span| {
             let call = &operations[span.call];
+            let fit = fit(operations, prefixes[&span.call], commit, tables);
             (
                 (span.from_us - unix_us).max(unix_us - span.until_us).max(0),
                 call.delivery.is_uncommitted,
-                // A procedure may commit several times.
-                commit_counts.get(&span.call).copied().unwrap_or(0),
-                Reverse(fit(operations, prefixes[&span.call], commit)),
+                // A procedure may commit several times. MariaDB's `TRUNCATE` first commits what came before.
+                commit_counts.get(&span.call).filter(|_| call.change() != Change::Clear).copied(),
+                fit == Fit::OnlyReads,
+                // A call on a connection that a crash has ended stays open for ever.
+                span.until_us == i64::MAX,
+                Reverse(fit),
                 span.until_us,
             )
         };
@@ -132,20 +144,27 @@ enum Fit {
     OnlyReads,
     /// It has a write that names other tables, or has counted no row.
     WritesElse,
-    /// It has a write that names one of those tables, or calls a function.
+    /// It has a write that names one of those tables, a view or a function.
     MayWrite,
 }
 
-fn fit(operations: &[Operation], calls: &[usize], commit: &Commit) -> Fit {
+fn fit(operations: &[Operation], calls: &[usize], commit: &Commit, tables: &[&Table]) -> Fit {
     let kinds: BTreeMap<_, _> = (commit.edits.iter())
         .map(|edit| ((&edit.table, edit.before.is_some(), edit.after.is_some()), edit))
         .collect();
     let statements = calls.iter().map(|call| &operations[*call]).filter(|call| call.is_write());
     let fits = statements.map(|call| {
-        let is_opaque = !call.change().is_direct() && !call.is_idle;
-        if is_opaque
-            || kinds.values().any(|edit| writes_table(call, &edit.table) && may_make(call, edit))
-        {
+        let names_no_table = || tables.iter().all(|table| !names_as_target(call, &table.path));
+        let may_make = |edit: &&Edit| {
+            if names_as_target(call, &edit.table) {
+                return !call.is_idle && may_make(call, edit);
+            }
+            // The row count of a `WITH` query covers only its last part.
+            call.access
+                .as_ref()
+                .is_some_and(|access| access.mentions.contains(&bare_name(&edit.table)))
+        };
+        if kinds.values().any(may_make) || !call.is_idle && names_no_table() {
             Fit::MayWrite
         } else {
             Fit::WritesElse

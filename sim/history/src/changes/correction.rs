@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use holdover_wire::{Access, Change};
+use memchr::memmem::Finder;
 
 use super::change::{Author, StoreChange};
 use super::commits;
@@ -25,8 +26,9 @@ impl History {
         let Some(server) = peers.find(|peer| peer.name == stream.host) else { return };
         let role = Arc::clone(&server.role);
         let tables: Vec<_> = tables.iter().filter(|table| table.role == role).collect();
-        let changes = self.attribute(stream, &role);
-        let is_explained = changes.iter().all(|change| change.by.is_some());
+        let changes = self.attribute(stream, &role, &tables);
+        let is_explained =
+            changes.iter().all(|change| change.by.is_some()) && !self.names_switch(stream);
         let by_call = group(&changes, |change| change.call());
         let last_commit_ns = changes.iter().map(|change| change.at_ns).max().unwrap_or(0);
         let covered_ns = stream.read_ns.saturating_sub(stream.lag_ns).max(last_commit_ns);
@@ -93,6 +95,13 @@ impl History {
         self.changes.sort_by_key(|change| change.at_ns);
     }
 
+    fn names_switch(&self, stream: &Stream) -> bool {
+        let Some(switch) = stream.switch.map(Finder::new) else { return false };
+        let mut calls =
+            self.operations.iter().filter(|call| call.peer_name() == Some(&stream.host));
+        calls.any(|call| switch.find(&call.sent.concat().to_ascii_lowercase()).is_some())
+    }
+
     /// Whether a server has stopped after a commit, and has kept nothing from between the two.
     fn is_lost_at_stop(&self, host: &str, commit_ns: u64, changes: &[Arc<StoreChange>]) -> bool {
         let mut stops = self.stops_ns.get(host).into_iter().flatten();
@@ -108,10 +117,15 @@ impl History {
         peer.and_then(|peer| self.streamed_hosts.get(peer)) == Some(&true)
     }
 
-    fn attribute(&self, stream: &Stream, role: &Arc<str>) -> Vec<Arc<StoreChange>> {
+    fn attribute(
+        &self,
+        stream: &Stream,
+        role: &Arc<str>,
+        tables: &[&Table],
+    ) -> Vec<Arc<StoreChange>> {
         let mut changes = Vec::new();
         let mut latest_ns = BTreeMap::new();
-        for (commit, origin) in stream.commits.iter().zip(commits::origins(self, stream)) {
+        for (commit, origin) in stream.commits.iter().zip(commits::origins(self, stream, tables)) {
             let Some(origin) = origin else { continue };
             let calls = authors(self, &origin.calls, &commit.edits);
             for (place, Edit { table, key, before, after }) in commit.edits.iter().enumerate() {

@@ -15,6 +15,8 @@ pub struct KeyVersions {
     pub name: String,
     /// Its name without ids.
     pub pattern: String,
+    /// The paths of the fields that end wrong. A report shows no others.
+    pub differing_fields: Vec<String>,
     /// Whether a value of another key with that pattern is the name of a credential.
     pub names_credential: bool,
     /// In order. There is at least one.
@@ -33,19 +35,29 @@ impl KeyVersions {
             return None;
         }
         let first = difference.fields.first()?.values().next()?;
-        let versions = Self::named(run, &difference.id.role, &first.record)?;
+        let fields = difference.fields.iter().map(|field| field.path.clone()).collect();
+        let id = &difference.id;
+        let versions = Self::named(run, &id.role, Some(id.variant), &first.record, fields)?;
         Some(Self { names_credential: difference.names_credential, ..versions })
     }
 
-    pub(crate) fn named(run: &History, role: &str, name: &str) -> Option<Self> {
+    /// Without a `database`, the key is that of the last one in which it has changed.
+    pub(crate) fn named(
+        run: &History,
+        role: &str,
+        database: Option<usize>,
+        name: &str,
+        differing_fields: Vec<String>,
+    ) -> Option<Self> {
         let servers = KeyChanges::of(run, |server| *server.role == *role);
-        let mut all = servers.iter().filter_map(|server| server.of_key(name, VERSIONS_MAX));
-        Some(Self {
-            name: name.into(),
-            pattern: crate::state::leaves::pattern(name),
-            names_credential: false,
-            changes: all.find(|changes| !changes.is_empty())?,
-        })
+        let changes = servers.iter().find_map(|server| {
+            let mut changes = server.of_key(name, VERSIONS_MAX)?;
+            let database = database.or(changes.last().map(|change| change.database));
+            changes.retain(|change| Some(change.database) == database);
+            (!changes.is_empty()).then_some(changes)
+        });
+        let (name, pattern) = (name.into(), crate::state::leaves::pattern(name));
+        Some(Self { name, pattern, differing_fields, names_credential: false, changes: changes? })
     }
 }
 

@@ -152,7 +152,7 @@ impl<'a> Statement<'a> {
 }
 
 /// Whether a statement names a table as that of its write, and has counted a row.
-pub(super) fn writes_table(statement: &Operation, path: &str) -> bool {
+fn writes_table(statement: &Operation, path: &str) -> bool {
     !statement.is_idle && names_as_target(statement, path)
 }
 

@@ -21,6 +21,8 @@ pub struct Stream {
     pub lag_ns: u64,
     /// Whether it leaves out an update that changes no value.
     pub omits_equal_values: bool,
+    /// The setting, in lower case, with which a session can keep its writes out of it.
+    pub switch: Option<&'static str>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

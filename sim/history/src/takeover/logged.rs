@@ -70,8 +70,15 @@ impl OldAttempt<'_> {
     /// One change for each key, with only the values that the attempt itself has added or removed.
     pub(super) fn logged_key_changes(&self, snapshot: &Snapshot) -> Vec<LateChange> {
         let mut changes = Vec::new();
-        let keys = self.key_changes.values().flat_map(|own| group(own, |change| &change.name));
-        for (name, versions) in keys {
+        let keys = self
+            .key_changes
+            .values()
+            .flat_map(|own| group(own, |change| (change.database, &change.name)));
+        for ((_, name), mut versions) in keys {
+            // An expiry would hide what the attempt has written before it.
+            if versions.iter().any(|change| !change.is_expiry) {
+                versions.retain(|change| !change.is_expiry);
+            }
             let author = versions[versions.len() - 1].by.as_ref().and_then(|by| by.call);
             let Some(call) = self.calls.iter().find(|late| Some(late.index) == author) else {
                 continue;

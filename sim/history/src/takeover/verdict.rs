@@ -640,7 +640,8 @@ impl Judge<'_> {
     fn versions(&self, change: &LateChange) -> Option<Versions> {
         let end = &self.scenes.end;
         if change.is_of_key() {
-            return KeyVersions::named(end, &change.collection.role, &change.key)
+            let fields = change.fields().into_iter().map(String::from).collect();
+            return KeyVersions::named(end, &change.collection.role, None, &change.key, fields)
                 .map(Versions::Key);
         }
         let columns = change.fields().into_iter().map(|field| outer_field(field).to_owned());

@@ -27,7 +27,7 @@ const SETTINGS: &[(&str, &str)] = &[
 
 /// These make the log from which holdover reads a run's changes. Recovery rolls back a commit that the log lacks, so it
 /// is synced. Without a log, the server would also accept any function.
-const LOG_OPTIONS: [&str; 8] = [
+const LOG_OPTIONS: [&str; 7] = [
     "--log-bin=holdover-changes",
     "--binlog-format=ROW",
     "--binlog-row-metadata=FULL",
@@ -35,25 +35,7 @@ const LOG_OPTIONS: [&str; 8] = [
     "--binlog-checksum=CRC32",
     "--sync-binlog=1",
     "--log-bin-trust-function-creators=on",
-    "--init-file=/run/log-is-open",
 ];
-
-/// The server never syncs the directory of its log, and does not start once a power loss has taken a part of that log.
-/// It reads its init file after it has opened the log, and before it serves, so a FIFO there finds the moment to sync.
-/// A log that was cut before then has no commit.
-const START: &str = r#"
-case $* in *--log-bin=holdover-changes*)
-    for log in "$DATA"/holdover-changes.0*; do :; done
-    if [ -e "$log" ]; then
-        read -r header <"$log" || true
-        case $header in ?bin*) ;; *) rm "$log" ;; esac
-    fi
-    for log in "$DATA"/holdover-changes.0*; do [ ! -e "$log" ] || echo "$log"; done >"$DATA/holdover-changes.index"
-    [ -p /run/log-is-open ] || mkfifo /run/log-is-open
-    sync "$DATA" >/run/log-is-open &
-esac
-exec "$@"
-"#;
 
 const CREATE: &str = r#"
 "$1" --no-defaults --datadir="$DATA" --innodb-log-file-size=4M --innodb-buffer-pool-size=8M --skip-test-db \
@@ -164,8 +146,7 @@ impl MySql {
         let client = tool("mariadb", "mariadb-client-core")?;
         let initialize = self.0.server_shell(INITIALIZE).arg(client).arg(server).args(arguments());
         let program = recipe(Some(empty), initialize, self.0.read_init()?)
-            .mount(DATA, self.0.server_shell(START))?
-            .env("DATA", DATA)
+            .mount(DATA, self.0.server_shell(r#"exec "$@""#))?
             .arg(server)
             .args(arguments())
             .arg(format!("--datadir={DATA}"));
@@ -182,10 +163,7 @@ impl MySql {
         self.0.settings.iter().all(|(name, value)| {
             let name = name.to_ascii_lowercase().replace('_', "-");
             let is_weaker = name == "innodb-flush-log-at-trx-commit" && value != "1";
-            !name.contains("log-bin")
-                && !name.contains("binlog")
-                && name != "init-file"
-                && !is_weaker
+            !name.contains("log-bin") && !name.contains("binlog") && !is_weaker
         })
     }
 }

@@ -17,11 +17,11 @@ use crate::world::clock::capped_ns;
 use crate::world::engine::Core;
 
 impl World {
-    /// Sets the filesystem of every host that has been added. In a sweep, use
+    /// Sets the filesystem of every host that has been added, apart from the MariaDB preset. In a sweep, use
     /// `Environment::filesystem` instead.
     pub fn set_filesystem(&mut self, filesystem: Filesystem) {
         for host in &mut self.core.borrow_mut().hosts {
-            host.disk.filesystem = filesystem;
+            host.disk.filesystem = host.disk.required_filesystem.unwrap_or(filesystem);
         }
     }
 }

@@ -306,6 +306,10 @@ impl World {
         (state.is_guest, state.plain_timers) = (true, false);
         state.lifecycle.is_program = guest.is_program();
         state.lifecycle.awaits.extend(guest.dependencies());
+        // MariaDB syncs a new binary log, or the files of a new database, but not their directory.
+        if guest.preset().is_some_and(|preset| preset.kind == PresetKind::MySql) {
+            state.disk.require_filesystem(crate::kernel::file::Filesystem::Ext4);
+        }
         self.machines[host].guest = Some(guest);
     }
 

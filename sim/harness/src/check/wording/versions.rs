@@ -98,12 +98,17 @@ impl<'a> KeyWording<'a> {
     }
 
     fn deed(&self, change: &KeyChange) -> String {
-        if change.after.is_none() {
-            return if change.is_expiry { "let it expire" } else { "removed it" }.into();
+        match (&change.after, change.is_expiry, &change.by) {
+            (None, true, Some(_)) => return "made it expire".into(),
+            (None, true, None) => return "let it expire".into(),
+            (None, false, _) => return "removed it".into(),
+            (Some(_), ..) => {}
         }
         let is_new = change.before.is_none();
         let mut parts = Vec::new();
-        for (path, [lost, gained]) in change.differences() {
+        let mut differences = change.differences();
+        differences.retain(|path, _| self.versions.differing_fields.iter().any(|own| own == path));
+        for (path, [lost, gained]) in differences {
             let field = shown_field(&self.versions.pattern, path, self.secrets);
             if let ([old], [new]) = (&lost[..], &gained[..]) {
                 parts.push(("set", field, path, Some(*old), *new));
@@ -125,7 +130,7 @@ impl<'a> KeyWording<'a> {
         match (is_new, text.is_empty()) {
             (true, true) => "added it".into(),
             (true, false) => format!("added it with {text}"),
-            (false, true) => "changed its order".into(),
+            (false, true) => "changed none of the fields that differ".into(),
             (false, false) => text,
         }
     }

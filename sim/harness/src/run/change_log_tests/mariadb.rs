@@ -11,7 +11,6 @@ use crate::world::HostOptions;
 
 /// Each write stores its own `mark`, so a row shows which statement has written it.
 const SCHEMA: &str = "
-CREATE DATABASE later;
 CREATE TABLE kept (id int PRIMARY KEY, mark text, `odd ``name` bool);
 INSERT INTO kept VALUES (1, 'first', NULL), (2, 'first', NULL), (3, 'first', NULL);
 CREATE TABLE loose (mark text, amount decimal(5, 2));
@@ -69,7 +68,7 @@ fn system(seed: Seed) -> AnySystem {
     let write = move |name: &'static str| {
         write_in_rounds(async move |round| {
             if round == 0 {
-                _ = send(&[MADE.into()]).await;
+                _ = send(&["CREATE DATABASE later".into(), MADE.into(), "FLUSH LOGS".into()]).await;
             }
             send(&random_transaction(seed, &format!("{name} {round}"), &WRITES)).await
         })

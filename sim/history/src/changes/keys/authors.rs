@@ -17,11 +17,12 @@ use crate::operation::{Kind, Operation};
 use crate::transaction::transactions;
 
 /// Each command in the file, with those that Redis replaces by it.
-const REPLACED: [(&str, &[&str]); 14] = [
+const REPLACED: [(&str, &[&str]); 15] = [
     ("DEL", REMOVE_KEY),
     ("HSET", &["HINCRBYFLOAT"]),
     ("LMOVE", &["BLMOVE"]),
     ("LPOP", &["BLMPOP", "BLPOP", "LMPOP"]),
+    ("PEXPIREAT", &["EXPIRE", "EXPIREAT", "GETEX", "PEXPIRE", "PEXPIREAT"]),
     ("RPOP", &["BLMPOP", "BRPOP", "LMPOP"]),
     ("RPOPLPUSH", &["BRPOPLPUSH"]),
     ("SET", &["GETSET", "INCRBYFLOAT", "PSETEX", "SET", "SETEX"]),
@@ -36,6 +37,9 @@ const REPLACED: [(&str, &[&str]); 14] = [
 
 const REMOVE_KEY: &[&str] =
     &["EXPIRE", "EXPIREAT", "GETDEL", "GETEX", "PEXPIRE", "PEXPIREAT", "SPOP"];
+
+/// The server takes no longer to carry out and answer the commands that arrive together.
+const TURN_NS: u64 = 1_000_000;
 
 /// The words of this many arguments suffice to tell two scripts apart.
 const WORDS_MAX: usize = 64;
@@ -103,18 +107,22 @@ impl<'a> Authors<'a> {
         while let Some(batch) = self.later.pop_if(|batch| batch.arrived_ns <= at_ns) {
             self.open.push(batch);
         }
-        self.open.retain(|batch| batch.until_ns >= at_ns);
+        self.open.retain(|batch| batch.until_ns > at_ns);
         let mut fitting: Vec<_> = (0..self.open.len())
             .filter_map(|place| Some((place, assign(&self.open[place], commands)?)))
             .collect();
+        let batches = fitting.iter().map(|(place, _)| &self.open[*place]);
+        let answers_ns = batches.filter(|batch| batch.is_answered).map(|batch| batch.until_ns);
+        // The server answers all that it has carried out before it goes on. A call that has long lacked its answer is
+        // blocked, or has met a closed connection.
+        if let Some(first_ns) = answers_ns.min() {
+            fitting.retain(|(place, _)| match &self.open[*place] {
+                Batch { is_answered: true, until_ns, .. } => *until_ns <= first_ns + TURN_NS,
+                Batch { arrived_ns, .. } => at_ns <= arrived_ns + TURN_NS,
+            });
+        }
         let best_fit = fitting.iter().map(|(_, (fit, _))| *fit).max()?;
         fitting.retain(|(_, (fit, _))| *fit == best_fit);
-        // The server answers all that it has carried out before it goes on, so a later answer is to a later command.
-        let first_ns = fitting.iter().map(|(place, _)| self.open[*place].until_ns).min()?;
-        fitting.retain(|(place, _)| {
-            let batch = &self.open[*place];
-            batch.until_ns == first_ns || !batch.is_answered
-        });
         let mut winner = 0;
         if fitting.len() > 1 {
             let words: Vec<_> =
@@ -175,7 +183,7 @@ fn fit(sent: &Command, written: &Command) -> Fit {
         *name == written.name && originals.contains(&&*sent.name)
     };
     // A transaction may have a `SET` with a condition that has failed.
-    let kept_count = if sent.name == "SET" { 2 } else { 1 };
+    let kept_count = if written.name == "SET" && sent.name != "INCRBYFLOAT" { 2 } else { 1 };
     let has_key =
         written.arguments.iter().take(kept_count).all(|word| sent.arguments.contains(word));
     if sent == written {

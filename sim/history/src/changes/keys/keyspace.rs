@@ -23,15 +23,25 @@ pub(super) struct Keyspace {
 }
 
 impl Keyspace {
-    pub(super) fn has_deadline(&self, key: &Key) -> bool {
-        self.deadlines_ms.contains_key(key)
+    pub(super) fn deadline_ms(&self, key: &Key) -> Option<i64> {
+        self.deadlines_ms.get(key).copied()
     }
 
-    /// Whether a command is the server's removal of a key whose time is over.
-    pub(super) fn is_expiry(&self, command: &Command, unix_ms: i64) -> bool {
-        let deadline_ms = |name| self.deadlines_ms.get(&self.key(name));
-        matches!(&*command.name, "DEL" | "UNLINK")
-            && command.arguments.first().and_then(deadline_ms).is_some_and(|ms| *ms <= unix_ms)
+    /// The key and its deadline, if a command is the server's removal of a key whose time is over.
+    pub(super) fn expiry(&self, command: &Command, unix_ms: i64) -> Option<(Key, i64)> {
+        let name = command.arguments.first().filter(|_| matches!(&*command.name, "DEL" | "UNLINK"));
+        let key = self.key(name?);
+        let deadline_ms = self.deadline_ms(&key).filter(|ms| *ms <= unix_ms)?;
+        Some((key, deadline_ms))
+    }
+
+    /// The key and its new deadline, if a command makes it expire sooner.
+    pub(super) fn shortening(&self, command: &Command) -> Option<(Key, i64)> {
+        let ("PEXPIREAT", [name, time, ..]) = (&*command.name, &command.arguments[..]) else {
+            return None;
+        };
+        let (key, new_ms) = (self.key(name), number(time)?);
+        self.deadline_ms(&key).is_none_or(|old_ms| new_ms < old_ms).then_some((key, new_ms))
     }
 
     /// The keys whose values a command may change.

@@ -34,16 +34,17 @@ pub struct KeyLog {
     pub select: SelectKeys,
 }
 
-/// One command's change of one key.
+/// A change of one key, by commands that no other writer of that key has come between.
 #[derive(Clone, Debug)]
 pub struct KeyChange {
+    pub database: usize,
     pub name: String,
     /// Its compared values. `None` if it is new.
     pub before: Option<Vec<Leaf>>,
     /// `None` if it is removed.
     pub after: Option<Vec<Leaf>>,
     pub at_ns: u64,
-    /// `None` for an expiry, or if no call fits.
+    /// The last call. For an expiry, it is the one that has shortened the key's life, if any.
     pub by: Option<Author>,
     pub is_expiry: bool,
 }
@@ -52,7 +53,10 @@ pub struct KeyChange {
 enum Origin {
     /// It is older than the run, is later than its history, or changes no value.
     Elsewhere,
-    Expiry,
+    /// The entry at this place, if any, has brought it forward.
+    Expiry {
+        cause: Option<usize>,
+    },
     Call(usize),
     Unknown,
 }
@@ -83,6 +87,7 @@ impl<'a> KeyChanges<'a> {
         let mut keyspace = Keyspace::default();
         let mut entries = Vec::new();
         let mut later_keys = BTreeSet::new();
+        let mut shortenings = BTreeMap::new();
         for unit in command::units(&log.file.bytes) {
             let written_ns = log.file.appends.time_ns(unit.end);
             let at_ns = written_ns.unwrap_or(0);
@@ -90,13 +95,16 @@ impl<'a> KeyChanges<'a> {
             let first = entries.len();
             for command in unit.commands {
                 let keys = keyspace.written_keys(&command);
-                let origin = if keys.is_empty() || !is_within {
+                let shortening = keyspace.shortening(&command);
+                let expiry = keyspace.expiry(&command, run.unix_ms_on(&log.server, at_ns));
+                let origin = if keys.is_empty() && shortening.is_none() || !is_within {
                     Origin::Elsewhere
-                } else if keyspace.is_expiry(&command, run.unix_ms_on(&log.server, at_ns)) {
-                    Origin::Expiry
+                } else if let Some(expiry) = expiry {
+                    Origin::Expiry { cause: shortenings.remove(&expiry) }
                 } else {
                     Origin::Unknown
                 };
+                shortenings.extend(shortening.map(|deadline| (deadline, entries.len())));
                 if at_ns >= run.end_ns {
                     later_keys.extend(keys);
                 }
@@ -135,9 +143,9 @@ impl<'a> KeyChanges<'a> {
                 })
         };
         self.log.keys.iter().all(is_same)
-            && unread
-                .iter()
-                .all(|(id, (key, _))| later_keys.contains(id) || keyspace.has_deadline(key))
+            && unread.iter().all(|(id, (key, _))| {
+                later_keys.contains(id) || keyspace.deadline_ms(key).is_some()
+            })
     }
 
     pub fn server(&self) -> &Host {
@@ -150,64 +158,80 @@ impl<'a> KeyChanges<'a> {
         if !self.doubtful_calls.is_disjoint(calls) || self.entries.iter().any(is_unexplained) {
             return None;
         }
-        let is_own = |entry: &Entry, _: &Key| matches!(entry.origin, Origin::Call(call) if calls.contains(&call));
-        self.changes(is_own, usize::MAX)
+        self.changes(usize::MAX, |entry, _| {
+            let is_own = self.call_of(entry).is_some_and(|call| calls.contains(&call));
+            is_own.then_some(matches!(entry.origin, Origin::Expiry { .. }))
+        })
     }
 
-    /// The run's changes of one key. `None` if a value is unknown, or they are more than `count_max`.
+    /// The run's changes of a key in any database. `None` if a value is unknown, or they are more than `count_max`.
     pub(crate) fn of_key(&self, name: &str, count_max: usize) -> Option<Vec<KeyChange>> {
-        self.changes(|_, (_, own)| stored_text::of_name(own) == name, count_max)
+        self.changes(count_max, |entry, (_, own)| {
+            (stored_text::of_name(own) == name).then_some((entry.origin, entry.at_ns))
+        })
     }
 
-    fn changes(
+    fn call_of(&self, entry: &Entry) -> Option<usize> {
+        match entry.origin {
+            Origin::Call(call) => Some(call),
+            Origin::Expiry { cause } => self.call_of(&self.entries[cause?]),
+            Origin::Elsewhere | Origin::Unknown => None,
+        }
+    }
+
+    /// `group_of` selects the writes, and successive ones of a key in one group make one change. Each change has two whole
+    /// values, so that keeps a long script from costing the square of its length.
+    fn changes<G: PartialEq>(
         &self,
-        is_wanted: impl Fn(&Entry, &Key) -> bool,
         count_max: usize,
+        group_of: impl Fn(&Entry, &Key) -> Option<G>,
     ) -> Option<Vec<KeyChange>> {
         let mut keyspace = Keyspace::default();
-        let mut changes = Vec::new();
+        let mut changes = Vec::<KeyChange>::new();
+        // For each key, the group and the place of the change that may go on.
+        let mut open = BTreeMap::<Key, (G, usize)>::new();
         for entry in &self.entries {
-            let mut keys = keyspace.written_keys(&entry.command);
-            keys.retain(|key| entry.origin != Origin::Elsewhere && is_wanted(entry, key));
-            let old = self.versions(&keyspace, &keys)?;
-            keyspace.apply(&entry.command);
-            for ((key, before), after) in keys.iter().zip(old).zip(self.versions(&keyspace, &keys)?)
-            {
-                if before == after {
-                    continue;
+            for key in keyspace.written_keys(&entry.command) {
+                let group = group_of(entry, &key).filter(|_| entry.origin != Origin::Elsewhere);
+                if open.get(&key).is_some_and(|(own, _)| Some(own) != group.as_ref())
+                    && let Some((_, place)) = open.remove(&key)
+                {
+                    changes[place].after = self.version(&keyspace, &key).ok()?;
                 }
-                changes.push(KeyChange {
-                    name: stored_text::of_name(&key.1),
-                    before,
-                    after,
-                    at_ns: entry.at_ns,
-                    by: match entry.origin {
-                        Origin::Call(call) => Some(Author::of_call(self.run, call)),
-                        Origin::Elsewhere | Origin::Expiry | Origin::Unknown => None,
-                    },
-                    is_expiry: entry.origin == Origin::Expiry,
-                });
+                let Some(group) = group else { continue };
+                if !open.contains_key(&key) {
+                    open.insert(key.clone(), (group, changes.len()));
+                    changes.push(KeyChange {
+                        database: key.0,
+                        name: stored_text::of_name(&key.1),
+                        before: self.version(&keyspace, &key).ok()?,
+                        after: None,
+                        at_ns: entry.at_ns,
+                        by: None,
+                        is_expiry: matches!(entry.origin, Origin::Expiry { .. }),
+                    });
+                }
+                changes[open[&key].1].by =
+                    self.call_of(entry).map(|call| Author::of_call(self.run, call));
             }
+            keyspace.apply(&entry.command);
             if changes.len() > count_max {
                 return None;
             }
         }
+        for (key, (_, place)) in open {
+            changes[place].after = self.version(&keyspace, &key).ok()?;
+        }
+        changes.retain(|change| change.before != change.after);
         Some(changes)
     }
 
-    /// The compared values of each key, as far as it exists and is not ignored. `None` if one is unknown.
-    fn versions(
-        &self,
-        keyspace: &Keyspace,
-        keys: &BTreeSet<Key>,
-    ) -> Option<Vec<Option<Vec<Leaf>>>> {
-        let version = |key| {
-            let Some(value) = keyspace.values.get(key) else { return Some(None) };
-            let mut record = self.record(key, value)?;
-            (self.log.select)(std::slice::from_mut(&mut record));
-            Some((record.omission != Some(Omission::Ignored)).then_some(record.leaves))
-        };
-        keys.iter().map(version).collect()
+    /// The compared values of a key, as far as it exists and is not ignored.
+    fn version(&self, keyspace: &Keyspace, key: &Key) -> Result<Option<Vec<Leaf>>, Omission> {
+        let Some(value) = keyspace.values.get(key) else { return Ok(None) };
+        let mut record = self.record(key, value).ok_or(Omission::UnknownType)?;
+        (self.log.select)(std::slice::from_mut(&mut record));
+        Ok((record.omission != Some(Omission::Ignored)).then_some(record.leaves))
     }
 
     fn record(&self, (_, name): &Key, value: &Stored) -> Option<Record> {

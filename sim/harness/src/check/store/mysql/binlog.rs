@@ -3,6 +3,7 @@
 //! An event's own time has only seconds, so a commit gets the time at which its last event reached the file.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use holdover_history::changes::{AppendedFile, Commit, CommitTime, Edit, Values};
@@ -31,6 +32,23 @@ const UPDATE: u8 = 24;
 const DELETE: u8 = 25;
 const XA_PREPARE: u8 = 38;
 const BEGIN: u8 = 162;
+const COMPRESSED: RangeInclusive<u8> = 165..=171;
+
+/// The first words of the statements that change no row, or only those of a new table, which follow.
+const DEFINITIONS: [&str; 12] = [
+    "ALTER",
+    "ANALYZE",
+    "CREATE",
+    "DROP",
+    "FLUSH",
+    "GRANT",
+    "OPTIMIZE",
+    "RENAME",
+    "REPAIR",
+    "REVOKE",
+    "SAVEPOINT",
+    "SET",
+];
 
 /// The most edits that are read.
 const EDITS_MAX: usize = 50_000;
@@ -88,6 +106,7 @@ impl Decoder<'_> {
             }
             BEGIN => self.edits.clear(),
             XA_PREPARE => return Err("it has an XA transaction".into()),
+            _ if COMPRESSED.contains(&kind) => return Err("its binary log is compressed".into()),
             TABLE_MAP => {
                 let (id, path) = table_name(&mut body).ok_or_else(malformed)?;
                 let columns = table_map(body, &path, self.forms);
@@ -106,6 +125,12 @@ impl Decoder<'_> {
     }
 
     fn add_statement(&mut self, database: &str, text: &str) -> Result<bool, String> {
+        let mut text = text.trim_start();
+        // Frameworks put comments first. The server carries out those that start with `!` or `M!`.
+        while let Some((_, rest)) = text.strip_prefix("/* ").and_then(|rest| rest.split_once("*/"))
+        {
+            text = rest.trim_start();
+        }
         let mut words = text.split_ascii_whitespace().peekable();
         match &*words.next().unwrap_or_default().to_ascii_uppercase() {
             "COMMIT" => Ok(true),
@@ -117,11 +142,9 @@ impl Decoder<'_> {
                 self.edits.push(Edit { table: path.into(), key, before: None, after: None });
                 Ok(true)
             }
+            verb if DEFINITIONS.contains(&verb) => Ok(false),
             // A session has changed its format, or has undone work beside a table without transactions.
-            "DELETE" | "INSERT" | "REPLACE" | "ROLLBACK" | "SELECT" | "UPDATE" => {
-                Err("its binary log has statements in place of rows".into())
-            }
-            _ => Ok(false),
+            _ => Err("its binary log has statements in place of rows".into()),
         }
     }
 }

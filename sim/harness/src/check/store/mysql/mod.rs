@@ -90,7 +90,8 @@ const ODD_COLUMNS: &str = "SELECT concat(table_schema, '.', table_name), column_
     AND (data_type IN ('binary', 'uuid', 'inet4', 'inet6', 'float', 'double') OR column_type LIKE '%zerofill%' \
     OR character_set_name NOT IN ('ascii', 'utf8', 'utf8mb3', 'utf8mb4'))";
 
-const NO_LOG: &str = "only the preset keeps them, unless its settings have a binary log, an init file or weaker commits";
+const NO_LOG: &str =
+    "only the preset keeps them, unless its settings have a binary log or weaker commits";
 
 #[derive(Default)]
 pub(super) struct MySql {
@@ -139,7 +140,13 @@ async fn contents(source: &Source, logs: LogFiles) -> Result<Contents, Unread> {
             return Err(NO_LOG.into());
         }
         let commits = binlog::commits(&files, &forms)?;
-        Ok(Stream { commits, omitted_tables, omits_equal_values: true, ..Stream::default() })
+        Ok(Stream {
+            commits,
+            omitted_tables,
+            omits_equal_values: true,
+            switch: Some("sql_log_bin"),
+            ..Stream::default()
+        })
     };
     Ok(Contents { tables, read_stream: Some(Box::new(read_stream)) })
 }
