@@ -161,17 +161,20 @@ fn assign(batch: &Batch, commands: &[&Command]) -> Option<(Fit, Vec<usize>)> {
         // A script has many commands, and so may `SPOP`. Any other call has one.
         let latest = places.last().copied();
         let later = latest.map_or(0, |place| place + 1)..batch.calls.len();
-        let (mut best_fit, mut best_place) = (Fit::None, 0);
+        let (mut best, mut best_place) = ((Fit::None, false, false), 0);
         for place in later.chain(latest) {
-            let fit = fit(&batch.calls[place].1, command);
-            if fit > best_fit || fit == Fit::Script && best_fit == fit && Some(place) == latest {
-                (best_fit, best_place) = (fit, place);
+            let sent = &batch.calls[place].1;
+            let has_value =
+                command.arguments.last().is_some_and(|last| sent.arguments.contains(last));
+            let rank = (fit(sent, command), has_value, Some(place) == latest);
+            if rank > best {
+                (best, best_place) = (rank, place);
             }
-            if fit > Fit::Script {
+            if rank.0 > Fit::Script {
                 break;
             }
         }
-        worst = worst.min(best_fit);
+        worst = worst.min(best.0);
         places.push(best_place);
     }
     (worst != Fit::None)
