@@ -90,7 +90,7 @@ fn each_type_of_key_is_compared_unless_it_expires() {
     }
     let mut ignored = Vec::new();
     for (kind, version) in [
-        ("hash", "`HINCRBY hash` set cents from 30 to 60"),
+        ("hash", "`HINCRBY` set cents from 30 to 60"),
         ("list", "added [].password = <masked>"),
         ("set", "added [].id = 2"),
         ("sorted", "set score.cents from 30 to 60"),
