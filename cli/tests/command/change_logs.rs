@@ -50,7 +50,7 @@ fn a_deposit_through_a_view_or_a_function_is_doubled() {
             "UPDATE open_accounts SET cents = cents + 25",
             "UPDATE open_accounts SET cents = 25",
         ),
-        ("SELECT deposit", "SELECT deposit(25, 1)", "SELECT deposit(25, 0)"),
+        ("SELECT deposit()", "SELECT deposit(25, 1)", "SELECT deposit(25, 0)"),
     ] {
         let fault = format!("lose a response db -> app at {label}");
         assert_run(bank(doubles, "").path(), &fault, 1, &doubled);
