@@ -91,7 +91,7 @@ fn each_type_of_key_is_compared_unless_it_expires() {
     let mut ignored = Vec::new();
     for (kind, version) in [
         ("hash", "`HINCRBY` set cents from 30 to 60"),
-        ("list", "added [].password = <masked>"),
+        ("list", "added [].account = ann"),
         ("set", "added [].id = 2"),
         ("sorted", "set score.cents from 30 to 60"),
         ("stream", "added [].cents = 30"),
