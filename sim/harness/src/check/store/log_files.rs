@@ -18,9 +18,11 @@ pub(super) struct LogKind {
     pub(super) has_name: fn(&[u8]) -> bool,
 }
 
-/// The appends to each file, by its host and path.
+type AppendsByPath = BTreeMap<Vec<u8>, Appends>;
+
+/// The files of each host.
 #[derive(Clone, Default)]
-pub(crate) struct LogFiles(Rc<RefCell<BTreeMap<String, BTreeMap<Vec<u8>, Appends>>>>);
+pub(crate) struct LogFiles(Rc<RefCell<BTreeMap<String, AppendsByPath>>>);
 
 impl LogFiles {
     pub(super) fn watch(&self, world: &mut World, owners: Vec<Database>, kind: LogKind) {

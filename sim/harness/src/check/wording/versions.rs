@@ -60,9 +60,9 @@ fn line(at_ns: u64, by: Option<&Author>, deed: &str, secrets: &Secrets) -> Versi
         Some(by) => one_line(&secrets.mask(&format!("{}'s `{}`", by.host.name, by.label))),
         None => "the server".into(),
     };
-    let at_ms = at_ns / 1_000_000;
+    let millis = at_ns / 1_000_000;
     VersionLine {
-        text: format!("at {}.{:03} s, {writer} {deed}", at_ms / 1_000, at_ms % 1_000),
+        text: format!("at {}.{:03} s, {writer} {deed}", millis / 1_000, millis % 1_000),
         request: by.and_then(|by| Some((Arc::clone(&by.host.role), by.request.clone()?))),
     }
 }

@@ -123,11 +123,11 @@ impl<'a> KeyChanges<'a> {
             }
         }
         let changes = Self { run, log, entries, doubtful_calls: authors.doubtful };
-        changes.leads_to_keys(keyspace, later_keys).then_some(changes)
+        changes.leads_to_keys(keyspace, &later_keys).then_some(changes)
     }
 
     /// Whether the result of the file is what was read, apart from the keys that have changed meanwhile.
-    fn leads_to_keys(&self, mut keyspace: Keyspace, later_keys: BTreeSet<Key>) -> bool {
+    fn leads_to_keys(&self, mut keyspace: Keyspace, later_keys: &BTreeSet<Key>) -> bool {
         let name = |(database, name): &Key| (*database, stored_text::of_name(name));
         let later_keys: BTreeSet<_> = later_keys.iter().map(name).collect();
         let values = std::mem::take(&mut keyspace.values);

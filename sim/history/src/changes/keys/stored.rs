@@ -165,7 +165,7 @@ fn change_scores(scores: &mut BTreeMap<Bytes, f64>, verb: &str, arguments: &[Byt
     match (verb, arguments) {
         ("ZADD", _) => add_scores(scores, arguments)?,
         ("ZINCRBY", [step, member]) => {
-            *scores.entry(member.clone()).or_default() += number::<f64>(step)?
+            *scores.entry(member.clone()).or_default() += number::<f64>(step)?;
         }
         ("ZREM", members) => {
             for member in members {
