@@ -70,19 +70,17 @@ pub(super) fn origins(
         open.retain(|span| span.until_us.saturating_add(TOLERANCE_US) >= unix_us);
         let rank = |span: &Span| {
             let call = &operations[span.call];
-            // MariaDB's `TRUNCATE` begins with a commit of the open transaction.
-            let commits_first = call.change() == Change::Clear && prefixes[&span.call].len() > 1;
             let fit = fit(operations, prefixes[&span.call], commit, tables);
             (
                 (span.from_us - unix_us).max(unix_us - span.until_us).max(0),
                 call.delivery.is_uncommitted,
-                // A procedure may commit several times.
-                commit_counts.get(&span.call).filter(|_| !commits_first).copied(),
+                // A procedure may commit several times. MariaDB's `TRUNCATE` first commits what came before.
+                commit_counts.get(&span.call).filter(|_| call.change() != Change::Clear).copied(),
                 fit == Fit::OnlyReads,
                 // A call on a connection that a crash has ended stays open for ever.
                 span.until_us == i64::MAX,
                 Reverse(fit),
-                if commits_first { span.from_us } else { span.until_us },
+                span.until_us,
             )
         };
         let best_rank = open.iter().map(rank).min();

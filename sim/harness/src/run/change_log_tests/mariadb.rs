@@ -41,7 +41,7 @@ const WRITES: [&str; 12] = [
      '2027-01-08 01:02:03.00000ID', '-838:00:01.ID', '-00:00:0ID', x'ff', 'é☕', 'done', 'a,c', '{\"a\": ID}', x'00fe')",
     "REPLACE INTO typed VALUES ('ID0000000-0000-7000-0000-000000000000', MARK, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, \
      '0000-00-00', '0000-00-00', 0, '12:00:00', 0, '', '', 'new', '', '[]', '')",
-    "TRUNCATE TABLE `typed`",
+    "DELETE FROM typed WHERE tiny = -ID",
     "INSERT INTO later.made VALUES (ID, MARK) ON DUPLICATE KEY UPDATE mark = MARK",
     "UPDATE later.made SET id = id + 10, mark = MARK WHERE id = ID",
     "DELETE FROM later.made WHERE id = ID",
@@ -69,6 +69,9 @@ fn system(seed: Seed) -> AnySystem {
         write_in_rounds(async move |round| {
             if round == 0 {
                 _ = send(&["CREATE DATABASE later".into(), MADE.into(), "FLUSH LOGS".into()]).await;
+            }
+            if round == 6 {
+                _ = send(&["TRUNCATE TABLE `typed`".into()]).await;
             }
             send(&random_transaction(seed, &format!("{name} {round}"), &WRITES)).await
         })
