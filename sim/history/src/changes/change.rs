@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use holdover_wire::Request;
 
-use crate::history::History;
-use crate::operation::Host;
+use crate::operation::{Host, Operation};
 
 /// The values of a row, by column. `None` is `NULL`, and a column whose value is not known is absent.
 pub type Values = BTreeMap<String, Option<String>>;
@@ -43,8 +42,8 @@ pub struct Author {
 }
 
 impl Author {
-    pub(super) fn of_call(run: &History, call: usize) -> Self {
-        let operation = &run.operations[call];
+    pub(super) fn of_call(operations: &[Operation], call: usize) -> Self {
+        let operation = &operations[call];
         Self {
             host: operation.host.clone(),
             label: operation.label().into(),

@@ -132,7 +132,7 @@ impl History {
                 // The stream's order holds whatever the server's clock has done.
                 let at_ns = latest_ns.entry(table).or_insert(0);
                 *at_ns = origin.at_ns.max(*at_ns);
-                let by = calls.get(place).map(|call| Author::of_call(self, *call));
+                let by = calls.get(place).map(|call| Author::of_call(&self.operations, *call));
                 changes.push(Arc::new(StoreChange {
                     store: Arc::clone(role),
                     collection: Arc::clone(table),

@@ -17,6 +17,7 @@ mod appended;
 pub(crate) mod change;
 mod commits;
 mod correction;
+mod key_log;
 mod key_versions;
 mod keys;
 mod row_versions;
@@ -27,8 +28,9 @@ mod tests;
 
 pub use appended::{AppendedFile, Appends};
 pub use change::{Author, StoreChange, Values};
+pub use key_log::{KeyLog, SelectKeys};
 pub use key_versions::KeyVersions;
-pub use keys::{KeyChange, KeyChanges, KeyLog, SelectKeys};
+pub use keys::{KeyChange, KeyChanges};
 pub use row_versions::RowVersions;
 pub use stream::{Commit, CommitTime, Edit, Stream};
 

@@ -17,10 +17,10 @@ use super::control::Control;
 use super::jobs::Jobs;
 use super::snapshot::{Collection, CollectionKind, Item, Snapshot, outer_field};
 use super::succession::{Rivals, Succession};
-use crate::changes::{KeyChange, StoreChange};
+use crate::changes::{KeyChange, KeyChanges, StoreChange};
 use crate::comparison::hide_replicas;
 use crate::history::History;
-use crate::operation::{Operation, Store};
+use crate::operation::{Host, Operation, Store};
 use crate::rows::names_table;
 use crate::state::Source;
 use crate::text::Words;
@@ -150,7 +150,7 @@ impl<'a> OldAttempt<'a> {
             let at_destination = at_destination.or(is_accepted.then_some(index));
             calls.push(LateCall { index, root, at_destination });
         }
-        let key_changes = super::logged::key_changes(run.history, &calls, resumed_ns);
+        let key_changes = key_changes(run.history, &calls, resumed_ns);
         Self { run, resumed_ns, calls, key_changes }
     }
 
@@ -463,6 +463,24 @@ impl<'a> OldAttempt<'a> {
             has_all_new_values: (&new - &old).is_subset(&said),
         })
     }
+}
+
+/// See [`OldAttempt::key_changes`].
+fn key_changes(
+    run: &History,
+    calls: &[LateCall],
+    resumed_ns: u64,
+) -> BTreeMap<Arc<str>, Vec<KeyChange>> {
+    let calls: BTreeSet<_> = calls.iter().map(|late| late.index).collect();
+    let is_written = |server: &Host| {
+        let mut own = calls.iter().map(|call| &run.operations[*call]);
+        own.any(|call| call.is_write() && call.peer_name() == Some(&server.name))
+    };
+    let servers = KeyChanges::of(run, is_written);
+    let own = servers.iter().filter_map(|changes| {
+        Some((Arc::clone(&changes.server().name), changes.by_calls(&calls, resumed_ns)?))
+    });
+    own.collect()
 }
 
 /// How well a call names an item.

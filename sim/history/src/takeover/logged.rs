@@ -1,13 +1,11 @@
 //! What the old attempt has changed on the servers that [report their changes](crate::changes).
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::late::{Evidence, LateCall, LateChange, OldAttempt};
+use super::late::{Evidence, LateChange, OldAttempt};
 use super::snapshot::{Collection, CollectionKind, Snapshot};
-use crate::changes::{KeyChange, KeyChanges, StoreChange, Values};
+use crate::changes::{KeyChange, StoreChange, Values};
 use crate::history::History;
-use crate::operation::Host;
 use crate::rows::{Row, Table};
 use crate::state::leaves::pattern;
 use crate::state::{Leaf, Source};
@@ -105,24 +103,6 @@ impl OldAttempt<'_> {
         }
         changes
     }
-}
-
-/// See [`OldAttempt::key_changes`].
-pub(super) fn key_changes(
-    run: &History,
-    calls: &[LateCall],
-    resumed_ns: u64,
-) -> BTreeMap<Arc<str>, Vec<KeyChange>> {
-    let calls: BTreeSet<_> = calls.iter().map(|late| late.index).collect();
-    let is_written = |server: &Host| {
-        let mut own = calls.iter().map(|call| &run.operations[*call]);
-        own.any(|call| call.is_write() && call.peer_name() == Some(&server.name))
-    };
-    let servers = KeyChanges::of(run, is_written);
-    let own = servers.iter().filter_map(|changes| {
-        Some((Arc::clone(&changes.server().name), changes.by_calls(&calls, resumed_ns)?))
-    });
-    own.collect()
 }
 
 fn applied_to_key(change: &KeyChange, key: Option<Vec<Leaf>>) -> Option<Vec<Leaf>> {

@@ -1,3 +1,5 @@
+//! MariaDB's binary log, with each type of column.
+
 use std::io;
 
 use holdover_engine::net::TcpStream;

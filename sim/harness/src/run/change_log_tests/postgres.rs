@@ -1,3 +1,5 @@
+//! PostgreSQL's logical decoding.
+
 use std::io;
 
 use holdover_engine::net::TcpStream;

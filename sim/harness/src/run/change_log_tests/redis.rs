@@ -1,3 +1,5 @@
+//! Redis's append-only file, with each type of key.
+
 use std::collections::BTreeSet;
 use std::io;
 

@@ -9,30 +9,17 @@ mod keyspace;
 mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use self::authors::Authors;
 use self::command::Command;
 use self::keyspace::{Key, Keyspace};
 use self::stored::Stored;
-use super::appended::AppendedFile;
 use super::change::Author;
+use super::key_log::KeyLog;
 use crate::history::History;
 use crate::operation::Host;
 use crate::state::{Leaf, Omission, Record};
 use crate::stored_text;
-
-/// Applies the user's settings to keys.
-pub type SelectKeys = Arc<dyn Fn(&mut [Record]) + Send + Sync>;
-
-/// What one server has written since its data was empty.
-pub struct KeyLog {
-    pub server: Host,
-    pub file: AppendedFile,
-    /// All of its keys, which were read just before the file.
-    pub keys: Vec<Record>,
-    pub select: SelectKeys,
-}
 
 /// A change of one key, by commands that no other writer of that key has come between.
 #[derive(Clone, Debug)]
@@ -212,7 +199,7 @@ impl<'a> KeyChanges<'a> {
                     });
                 }
                 changes[open[&key].1].by =
-                    self.call_of(entry).map(|call| Author::of_call(self.run, call));
+                    self.call_of(entry).map(|call| Author::of_call(&self.run.operations, call));
             }
             keyspace.apply(&entry.command);
             if changes.len() > count_max {
