@@ -161,12 +161,12 @@ fn assign(batch: &Batch, commands: &[&Command]) -> Option<(Fit, Vec<usize>)> {
         // A script has many commands, and so may `SPOP`. Any other call has one.
         let latest = places.last().copied();
         let later = latest.map_or(0, |place| place + 1)..batch.calls.len();
-        let (mut best, mut best_place) = ((Fit::None, false, false), 0);
+        let (mut best, mut best_place) = ((Fit::None, 0, false), 0);
         for place in later.chain(latest) {
             let sent = &batch.calls[place].1;
-            let has_value =
-                command.arguments.last().is_some_and(|last| sent.arguments.contains(last));
-            let rank = (fit(sent, command), has_value, Some(place) == latest);
+            let words = command.arguments.iter().take(WORDS_MAX);
+            let shared_count = words.filter(|word| sent.arguments.contains(word)).count();
+            let rank = (fit(sent, command), shared_count, Some(place) == latest);
             if rank > best {
                 (best, best_place) = (rank, place);
             }
