@@ -9,6 +9,7 @@ use tempfile::TempDir;
 
 use super::folder;
 use super::lost_work::assert_run;
+use super::sql_servers::system_file;
 use super::tools::is_installed;
 
 const SCHEMA: &str = "CREATE TABLE accounts (name varchar(20) PRIMARY KEY, cents int);
@@ -19,20 +20,12 @@ const SCHEMA: &str = "CREATE TABLE accounts (name varchar(20) PRIMARY KEY, cents
     CREATE FUNCTION deposit(amount int, kept int) RETURNS int
         BEGIN UPDATE accounts SET cents = kept * cents + amount; RETURN 1; END //";
 
-/// Its client repeats `statement` until that has succeeded. `keys` are further ones of the server.
+/// `keys` are further ones of the server.
 fn bank(statement: &str, keys: &str) -> TempDir {
     let folder = folder();
     let client = "mariadb --no-defaults --skip-reconnect -h db -u root app -e";
-    let file = format!(
-        "name = 'bank'
-         [clients.app]
-         command = ['sh', '-c', 'until timeout 3 {client} \"$0\"; do sleep 1; done', {statement:?}]
-         after = 'db'
-         [hosts.db]
-         service = 'mysql'
-         init = 'schema.sql'
-         {keys}"
-    );
+    let keys = format!("service = 'mysql'\ninit = 'schema.sql'\n{keys}");
+    let file = system_file("bank", client, statement, &keys);
     fs::write(folder.path().join("holdover.toml"), file).unwrap();
     fs::write(folder.path().join("schema.sql"), SCHEMA).unwrap();
     folder

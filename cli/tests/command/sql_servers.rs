@@ -30,6 +30,18 @@ SET password_encryption = md5; CREATE USER old SUPERUSER PASSWORD 'hunter4';
 END
 ";
 
+/// The `client` repeats `statement` until it has succeeded. `keys` are those of the host `db`.
+pub(super) fn system_file(name: &str, client: &str, statement: &str, keys: &str) -> String {
+    format!(
+        "name = '{name}'
+         [clients.app]
+         command = ['sh', '-c', 'until timeout 3 {client} \"$0\"; do sleep 1; done', {statement:?}]
+         after = 'db'
+         [hosts.db]
+         {keys}"
+    )
+}
+
 struct Shop {
     folder: TempDir,
     /// A command that takes a statement.
@@ -44,18 +56,9 @@ impl Shop {
         Self { folder, client }
     }
 
-    /// The client repeats `statement` until it has succeeded. `keys` are those of the host `db`.
     #[track_caller]
     fn assert(&self, keys: &str, statement: &str, code: i32, parts: &[&str]) {
-        let file = format!(
-            "name = 'shop'
-             [clients.app]
-             command = ['sh', '-c', 'until timeout 3 {} \"$0\"; do sleep 1; done', {statement:?}]
-             after = 'db'
-             [hosts.db]
-             {keys}",
-            self.client
-        );
+        let file = system_file("shop", self.client, statement, keys);
         fs::write(self.folder.path().join("holdover.toml"), file).unwrap();
         assert_run(self.folder.path(), RETRY, code, parts);
     }
