@@ -121,6 +121,20 @@ fn a_fenced_worker_is_a_witness_at_both_moments() {
 }
 
 #[test]
+fn a_late_write_to_a_file_is_shown_among_its_versions() {
+    require_python!();
+    let fault = stall("worker-1 -> web", "finished", "/progress");
+    let unfenced = renders("files gives-up unfenced-file", "20");
+    let parts = [
+        "versions of the file `/render-1.json`",
+        "web, handling `POST /finish`, set result from rendered to incomplete",
+    ];
+    let report = assert_output(unfenced.path(), &["run", "--fault", &fault], 1, &parts);
+    assert!(!report.contains("5f0c2a9e41d7b3c8"), "{report}");
+    assert_run(renders("files gives-up", "20").path(), &fault, 0, &[HOLDS]);
+}
+
+#[test]
 fn a_short_timeout_does_not_hide_the_reaction_to_a_rejection() {
     require_python!();
     let fault = stall("worker-1 -> web", "finished", "/progress");
@@ -260,9 +274,7 @@ fn a_retry_that_only_stores_the_fence_has_no_second_effect() {
     }
 }
 
-/// `expected` has a letter for each row: `p` passes, `F` fails, `-` is not exercised and `?` may be any.
-#[track_caller]
-fn assert_deposits(checklist: &str, mode: &str, expected: &str) {
+fn deposits(mode: &str) -> TempDir {
     let roles = ["'web'", "'work'", "'deposit', 'ann', '1200'", "'deposit', 'bob', '700'"];
     let [web, work, ann, bob] = roles.map(|role| {
         format!("command = ['python3', '-S', 'deposits.py', {role}]\nenv.MODE = '{mode}'")
@@ -283,6 +295,23 @@ fn assert_deposits(checklist: &str, mode: &str, expected: &str) {
     let folder = folder();
     fs::write(folder.path().join("holdover.toml"), file).unwrap();
     write_script(folder.path(), "deposits.py", include_str!("takeovers/deposits.py"));
+    folder
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_redis_server_without_a_log_starts_one_for_a_takeover() {
+    let fault = "stall worker-1 -> db until a successor has finished the job before EVAL book";
+    let parts = ["FAILED no-stale-effect", "versions of the key `balances`", "worker-1's `EVAL"];
+    assert_run(deposits("snapshots unfenced").path(), fault, 1, &parts);
+    let parts = [HOLDS, "the changes of db were not read"];
+    assert_run(deposits("snapshots").path(), fault, 0, &parts);
+}
+
+/// `expected` has a letter for each row: `p` passes, `F` fails, `-` is not exercised and `?` may be any.
+#[track_caller]
+fn assert_deposits(checklist: &str, mode: &str, expected: &str) {
+    let folder = deposits(mode);
     let rows = (1..).zip(expected.chars()).map(|(row, letter)| match letter {
         'p' => format!("{row}. pass"),
         'F' => format!("{row}. fail"),

@@ -71,7 +71,7 @@ pub struct History {
     pub writes: Vec<OutsideWrite>,
     /// The committed writes to tables, in the order in which they were made.
     pub row_writes: Vec<RowWrite>,
-    /// What the stores say that they have changed, in order. A server's changes come with its [rows](Self::set_tables).
+    /// The changes of rows, in order. A server's changes come with its [rows](Self::set_tables).
     pub changes: Vec<Arc<StoreChange>>,
     /// The servers whose changes are among those, each with whether they name every changed row and its author.
     pub(crate) streamed_hosts: BTreeMap<Arc<str>, bool>,
@@ -383,6 +383,19 @@ impl History {
         self.is_overtakable(at_ns) && !later.into_iter().all(is_sibling)
     }
 
+    /// The indices of the calls of each [transaction](transactions).
+    pub(crate) fn transactions(&self) -> Vec<Vec<usize>> {
+        transactions_of(&self.operations)
+    }
+
+    /// The time at which a server has answered a call, or else has stopped after its arrival.
+    pub(crate) fn closed_ns(&self, call: &Operation) -> Option<u64> {
+        call.answered_ns.or_else(|| {
+            let arrived_ns = call.delivery.arrived_ns?;
+            self.stops_ns.get(call.peer_name()?)?.iter().copied().find(|ns| *ns >= arrived_ns)
+        })
+    }
+
     /// Whether a host's process ended between two times.
     pub fn has_stopped(&self, host: &str, [from_ns, to_ns]: [u64; 2]) -> bool {
         let mut stops = self.stops_ns.get(host).into_iter().flatten();
@@ -408,11 +421,15 @@ fn own_outcome(operation: &Operation) -> Outcome {
     }
 }
 
+fn transactions_of(operations: &[Operation]) -> Vec<Vec<usize>> {
+    let deliveries = operations.iter().map(|operation| &operation.delivery);
+    transactions(deliveries.map(|one| (one.connection, one.is_uncommitted)))
+}
+
 /// A statement within a transaction has the outcome of its commit, and none without one.
 fn outcomes(operations: &[Operation]) -> Vec<Outcome> {
     let mut outcomes = vec![Outcome::default(); operations.len()];
-    let deliveries = operations.iter().map(|operation| &operation.delivery);
-    for transaction in transactions(deliveries.map(|one| (one.connection, one.is_uncommitted))) {
+    for transaction in transactions_of(operations) {
         let Some((&last, statements)) = transaction.split_last() else { continue };
         let end = &operations[last];
         if end.delivery.is_uncommitted {

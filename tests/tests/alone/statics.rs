@@ -467,3 +467,38 @@ fn a_dead_global_thread_hides_no_retry() {
         assert_eq!(shown.unwrap().found(), "own-id");
     }
 }
+
+#[test]
+fn a_rule_that_isolation_may_have_cut_off_earns_no_pass() {
+    static CHARGES: AtomicU64 = AtomicU64::new(0);
+    if has_passed_in_own_process() {
+        return;
+    }
+    let shop = || {
+        system("shop", |world| {
+            CHARGES.store(0, SeqCst);
+            world.host("bank", || async {
+                wait_on_global_thread().await;
+                emit(format!("charge {}", CHARGES.fetch_add(1, SeqCst)));
+            });
+            world.client("user", || async {
+                wait_on_global_thread().await;
+                sleep(10 * SECOND).await;
+            });
+        })
+    };
+    let charged_once = || {
+        Rule::new("charged-once", "A restart does not charge again.", ())
+            .at_end(|()| holds(CHARGES.load(SeqCst) <= 1, || "it has".into()))
+    };
+    let outcome = sweep(shop().rule(charged_once));
+    assert!(!outcome.holds());
+    assert_says(&outcome, "the rule charged-once was not checked, because the hosts had to run in");
+
+    // The automatic checks read no memory, and `.isolated()` says the same of a rule.
+    let any_event = || Rule::new("any-event", "It charges.", ()).on(|(), _: &String| Ok(()));
+    for system in [shop(), shop().rule(any_event).isolated()] {
+        let outcome = sweep(system);
+        assert!(outcome.holds(), "{}", terminal::summary(&outcome));
+    }
+}

@@ -50,8 +50,11 @@ def queue():
         if path == "/claim":
             rows = db.execute(CLAIM, [time.time() + LEASE_S, time.time()]).fetchall()
             return 200, dict(zip(["job", "attempt"], rows[0], strict=True)) if rows else {}
-        is_holder = db.execute("SELECT attempt = ? FROM jobs WHERE id = ?", [attempt, job])
-        if not is_holder.fetchone()[0] and f"unfenced-{path[1:]}" not in MODE:
+        is_holder = db.execute("SELECT attempt = ? FROM jobs WHERE id = ?", [attempt, job]).fetchone()[0]
+        if path == "/finish" and "files" in MODE and (is_holder or "unfenced-file" in MODE):
+            with open(f"/render-{job}.json", "w") as file:
+                json.dump({"result": result, "upload_token": f"tok-{result}-5f0c2a9e41d7b3c8"}, file)
+        if not is_holder and f"unfenced-{path[1:]}" not in MODE:
             return 409, {}
         if path == "/finish":
             db.execute("UPDATE jobs SET state = 'done', result = ? WHERE id = ?", [result, job])

@@ -79,6 +79,8 @@ pub(super) struct Disk {
     restores: u32,
     /// The files' number of changes when taps last saw them.
     reported_changes: Option<u64>,
+    /// Whether its host has stopped since then.
+    has_unreported_loss: bool,
     /// The files that were written since then, with each thread that did so.
     writers: BTreeSet<(Inode, u64)>,
     /// The thread whose turn it is, if the host is a program.
@@ -218,6 +220,7 @@ impl Disk {
     pub(super) fn apply_losses(&mut self, now_ns: u64) {
         self.files.world_ns = now_ns;
         self.reported_changes = None;
+        self.has_unreported_loss = true;
         self.writers.clear();
         if let Some(snapshot) = self.at_death.take() {
             self.files.roll_back(snapshot);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use holdover_history::check::{self, DefaultRule, Place};
 use holdover_history::state::read_back::Readers;
 
-use super::store::{Databases, LogFiles, Records};
+use super::store::{Databases, RecordLogs};
 use crate::database::Database;
 use crate::stand_in::StandIn;
 use crate::world::World;
@@ -15,7 +15,7 @@ pub(crate) struct Settings {
     pub(crate) databases: Option<Databases>,
     /// Those with keys or plain files.
     pub(crate) record_stores: Vec<Database>,
-    pub(crate) key_logs: LogFiles,
+    pub(crate) record_logs: RecordLogs,
     pub(crate) read_back: Readers,
     /// The clients whose failed writes are sent again.
     pub(crate) retried_clients: BTreeSet<String>,
@@ -31,7 +31,7 @@ impl Settings {
         if let Some(databases) = &self.databases {
             databases.watch_files(world);
         }
-        Records::watch(world, &self.record_stores, &self.key_logs);
+        self.record_logs.watch(world, &self.record_stores);
     }
 
     pub(crate) fn has_state(&self) -> bool {

@@ -178,7 +178,7 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
             format!("warning: the rows of {host} were not read: {reason}")
         }
         Fact::UnreadChanges { reason } => format!(
-            "note: the changes of {host} were not read, so its writes were inferred from their statements: {reason}"
+            "note: the changes of {host} were not read, so its writes were inferred from its requests: {reason}"
         ),
         Fact::UnjudgedRace { reason } => {
             format!("warning: a race on {host} was not judged, because {reason}")

@@ -165,6 +165,11 @@ pub trait Judge {
         false
     }
 
+    /// Whether it calls closures of the test, which may read the memory of in-process hosts.
+    fn runs_test_code(&self) -> bool {
+        false
+    }
+
     /// Whether an operation still lacks its last receipt. Unlike a liveness goal, this prolongs only a run
     /// that would otherwise end with that operation open.
     fn awaits_receipt(&self) -> bool {
@@ -393,6 +398,12 @@ impl Rules {
                 || judge.checks_result()
         });
         self.demands().into_iter().map(|demand| demand.name).collect()
+    }
+
+    /// The names of the rules that [call closures of the test](Judge::runs_test_code).
+    pub(crate) fn with_test_code(&self) -> Vec<String> {
+        let judges = self.0.iter().filter(|judge| judge.runs_test_code());
+        judges.flat_map(|judge| judge.demands()).map(|demand| demand.name).collect()
     }
 
     /// The same rules for a workload that was cut short, whose end they cannot judge.
@@ -794,6 +805,10 @@ impl<S: 'static> Judge for Rule<S> {
 
     fn checks_result(&self) -> bool {
         self.end.is_some()
+    }
+
+    fn runs_test_code(&self) -> bool {
+        !self.steps.is_empty() || self.end.is_some() || self.goal.is_some() || self.look.is_some()
     }
 
     fn is_settled(&self) -> Option<bool> {

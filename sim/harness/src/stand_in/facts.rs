@@ -139,7 +139,7 @@ pub(crate) enum Fact {
     UnreadRows {
         reason: String,
     },
-    /// Its rows were read, but not the changes that led to them.
+    /// Its data was read, but not the changes that led to them.
     UnreadChanges {
         reason: String,
     },

@@ -48,6 +48,9 @@ pub(crate) struct Definition {
     /// Groups of rules, of which at least one each must be checked.
     #[serde(default)]
     pub(crate) required_rules: Vec<Vec<String>>,
+    /// Whether hosts were isolated unasked in every run, and the rules that could not have seen their statics then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) cut_off_rules: Option<Vec<String>>,
     #[serde(default, rename = "is_from_file")]
     pub(crate) interface: Interface,
     #[serde(default)]
@@ -83,6 +86,7 @@ impl Definition {
                 .collect(),
             rules: demands.map(|demand| (demand.name, demand.meaning)).collect(),
             required_rules: rules.required(),
+            cut_off_rules: system.is_only_isolated_unasked().then(|| rules.with_test_code()),
             known: system.known_failures(),
             design: system.caches.design_verdict.get().cloned(),
             interface: system.interface(),

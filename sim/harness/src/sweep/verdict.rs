@@ -31,6 +31,9 @@ pub(crate) const INACTIVE: &str =
 pub(crate) const ONLY_FALLIBLE_CLIENTS: &str =
     "the clients may fail under faults, and no rule or assertion decides instead. Add a rule";
 
+const CUT_OFF: &str = "the hosts had to run in processes of their own, where the test cannot see their statics. \
+    If it reads none of those, add `.isolated()` to the system. Otherwise emit their values as events";
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Verdict {
@@ -115,6 +118,8 @@ impl Results {
                 }
             }
             format!("the rule {rule} was not checked, because {}", sentences.join(". "))
+        } else if let Some(check) = self.cut_off_check() {
+            format!("{check} was not checked, because {CUT_OFF}")
         } else if self.is_inactive() {
             format!("not checked, because {INACTIVE}")
         } else if self.is_idle() {
@@ -135,6 +140,16 @@ impl Results {
         } else {
             return None;
         })
+    }
+
+    /// A check of the test that would pass in vain if it read a `static` of the hosts. No run shows whether it does.
+    fn cut_off_check(&self) -> Option<String> {
+        let rules = self.definition.cut_off_rules.as_ref()?;
+        let activity = self.counts.observations.activity();
+        match rules.first() {
+            Some(rule) => Some(format!("the rule {rule}")),
+            None => activity.is_some_and(|all| all.has_assertion).then(|| "an `ensure!`".into()),
+        }
     }
 
     /// What prevents a pass regardless of the evidence.
@@ -549,6 +564,8 @@ impl Results {
             Some("it never received its event".into())
         } else if self.counts.runs == 0 {
             Some("no run was completed".into())
+        } else if self.definition.cut_off_rules.iter().flatten().any(|own| own == rule) {
+            Some(CUT_OFF.into())
         } else {
             self.is_inactive().then(|| INACTIVE.into())
         }

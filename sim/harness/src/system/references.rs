@@ -73,7 +73,16 @@ pub(crate) struct Rehearsal {
 #[derive(Clone, Copy)]
 pub(crate) enum Interlude {
     Skip(Skip),
-    ClientsStop { at_ns: u64 },
+    ClientsStop {
+        at_ns: u64,
+    },
+    /// Each Redis server without a log is asked to start one.
+    KeyLogsStart {
+        at_ns: u64,
+    },
+    RowsAreRead {
+        at_ns: u64,
+    },
 }
 
 /// A jump of all clocks over idle time.
@@ -85,7 +94,10 @@ pub(crate) struct Skip {
 
 impl Interlude {
     pub(crate) fn at_ns(self) -> u64 {
-        let (Self::Skip(Skip { at_ns, .. }) | Self::ClientsStop { at_ns }) = self;
+        let (Self::Skip(Skip { at_ns, .. })
+        | Self::ClientsStop { at_ns }
+        | Self::KeyLogsStart { at_ns }
+        | Self::RowsAreRead { at_ns }) = self;
         at_ns
     }
 }

@@ -14,7 +14,6 @@ use super::stream::{Commit, CommitTime, Edit, Stream};
 use crate::history::History;
 use crate::operation::{Kind, Operation, Store};
 use crate::rows::table::{Table, bare_name};
-use crate::transaction::transactions;
 
 /// [`WallClocks`](crate::WallClocks) knows a clock with a fault only to the millisecond.
 const TOLERANCE_US: i64 = 2_000;
@@ -43,8 +42,7 @@ pub(super) fn origins(
     tables: &[&Table],
 ) -> Vec<Option<Origin>> {
     let operations = &history.operations;
-    let deliveries = operations.iter().map(|call| &call.delivery);
-    let all = transactions(deliveries.map(|one| (one.connection, one.is_uncommitted)));
+    let all = history.transactions();
     let mut prefixes = BTreeMap::new();
     for calls in &all {
         prefixes.extend(calls.iter().enumerate().map(|(place, call)| (*call, &calls[..=place])));
@@ -83,8 +81,10 @@ pub(super) fn origins(
                 span.until_us,
             )
         };
-        let best_rank = open.iter().map(rank).min();
-        let mut best: Vec<_> = open.iter().filter(|span| Some(rank(span)) == best_rank).collect();
+        let ranks: Vec<_> = open.iter().map(rank).collect();
+        let best_rank = ranks.iter().min().copied();
+        let best = open.iter().zip(ranks).filter(|(_, rank)| Some(*rank) == best_rank);
+        let mut best: Vec<_> = best.map(|(span, _)| span).collect();
         if best.len() > 1 {
             best.sort_by_cached_key(|span| {
                 let statements =
@@ -119,7 +119,6 @@ pub(super) fn origins(
 }
 
 fn spans(history: &History, host: &str) -> Vec<Span> {
-    let stops_ns = history.stops_ns.get(host).map_or(&[][..], Vec::as_slice);
     let mut spans = Vec::new();
     for (index, call) in history.operations.iter().enumerate() {
         let is_statement = call.kind == Kind::Call && call.delivery.store == Some(Store::Sql);
@@ -127,9 +126,8 @@ fn spans(history: &History, host: &str) -> Vec<Span> {
         if !is_statement || call.peer_name() != Some(host) || call.request.is_none() {
             continue;
         }
-        let next_stop = || stops_ns.iter().copied().find(|at_ns| *at_ns >= arrived_ns);
         let began_us = history.unix_us_on(host, arrived_ns);
-        let end_ns = call.answered_ns.or_else(next_stop);
+        let end_ns = history.closed_ns(call);
         let ended_us = end_ns.map_or(i64::MAX, |end_ns| history.unix_us_on(host, end_ns));
         // The clock may have been set back meanwhile.
         let (from_us, until_us) = (began_us.min(ended_us), began_us.max(ended_us));

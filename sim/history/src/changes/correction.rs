@@ -9,7 +9,7 @@ use std::sync::Arc;
 use holdover_wire::{Access, Change};
 use memchr::memmem::Finder;
 
-use super::change::{Author, StoreChange};
+use super::change::{Author, ItemId, StoreChange, version_of_row};
 use super::commits;
 use super::statements::{authors, names_as_target};
 use super::stream::{Edit, Stream};
@@ -136,11 +136,12 @@ impl History {
                 changes.push(Arc::new(StoreChange {
                     store: Arc::clone(role),
                     collection: Arc::clone(table),
-                    key: key.clone(),
-                    before: before.clone(),
-                    after: after.clone(),
+                    item: ItemId::Row(key.clone()),
+                    before: before.clone().map(version_of_row),
+                    after: after.clone().map(version_of_row),
                     at_ns: *at_ns,
                     by,
+                    is_expiry: false,
                 }));
             }
         }
@@ -182,7 +183,7 @@ impl History {
             }
             access.collection = short_name(path, tables);
             let columns: BTreeSet<_> =
-                changes.iter().flat_map(|one| one.updated_columns()).collect();
+                changes.iter().flat_map(|one| one.updated_fields()).collect();
             access.fields.extend(columns.into_iter().cloned());
             let is_secondary = !writes.is_empty();
             let is_named = suggested.access.mentions.contains(&bare_name(path));

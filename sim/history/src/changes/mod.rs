@@ -1,7 +1,15 @@
 //! The log of what a run has changed, as its stores report it.
 //!
 //! The text of `SELECT claim()` names no table, and the row count of a `WITH` query covers only its last part. The store
-//! knows that row 7 of `jobs` went from `attempt = 0` to `attempt = 1`.
+//! knows that row 7 of `jobs` went from `attempt = 0` to `attempt = 1`. Each store gives that as a [`StoreChange`]:
+//!
+//! | Store | Module |
+//! | --- | --- |
+//! | An SQL server | The steps below |
+//! | A SQLite file | [Its reader](crate::rows::sqlite) |
+//! | Redis | [`keys`] |
+//! | Plain files | [`file_log`] and [`files`] |
+//! | A stand-in | [`objects`] |
 //!
 //! | Step | Module |
 //! | --- | --- |
@@ -10,16 +18,19 @@
 //! | Each edit goes to one statement of that transaction. | [`statements`] |
 //! | The result corrects what the wire suggests about those calls. | [`correction`] |
 //!
-//! A SQLite file has no calls, so [its reader](crate::rows::sqlite) supplies finished changes. Redis has a log of
-//! its own [`keys`].
+//! A write to a host's own disk has no call, so it goes to the requests that the host has [`received`].
 
 mod appended;
 pub(crate) mod change;
 mod commits;
 mod correction;
+mod file_log;
+mod files;
 mod key_log;
-mod key_versions;
 mod keys;
+mod objects;
+mod received;
+mod record_versions;
 mod row_versions;
 mod statements;
 pub(crate) mod stream;
@@ -27,10 +38,11 @@ pub(crate) mod stream;
 mod tests;
 
 pub use appended::{AppendedFile, Appends};
-pub use change::{Author, StoreChange, Values};
-pub use key_log::{KeyLog, SelectKeys};
-pub use key_versions::KeyVersions;
-pub use keys::{KeyChange, KeyChanges};
+pub use change::{Author, ItemId, StoreChange, Values, Version, version_of_row};
+pub use file_log::{FileEdit, FileFollower, FileLog, FileOrigin};
+pub use key_log::{KeyLog, SelectRecords};
+pub use keys::KeyChanges;
+pub use record_versions::RecordVersions;
 pub use row_versions::RowVersions;
 pub use stream::{Commit, CommitTime, Edit, Stream};
 
@@ -38,5 +50,5 @@ pub use stream::{Commit, CommitTime, Edit, Stream};
 #[derive(Clone, Debug)]
 pub enum Versions {
     Row(RowVersions),
-    Key(KeyVersions),
+    Record(RecordVersions),
 }

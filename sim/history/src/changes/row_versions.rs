@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::change::{StoreChange, Values};
+use super::change::{StoreChange, Values, Version};
 use crate::history::History;
 use crate::rows::mask::id_of;
 use crate::rows::{Column, Fields, Table, TableDifference};
@@ -35,7 +35,8 @@ impl RowVersions {
         let changed_row = difference.rows.iter().take(ROWS_TRIED_MAX).find_map(|row| {
             let fields = row.own.as_ref()?;
             let key = key_of(fields);
-            let changes = own.iter().filter(|change| !key.is_empty() && change.key == key);
+            let changes =
+                own.iter().filter(|change| !key.is_empty() && *change.item.primary_key() == key);
             let changes: Vec<_> = changes.map(|change| Arc::clone(change)).collect();
             (!changes.is_empty()).then_some((row, fields, changes))
         });
@@ -59,12 +60,8 @@ impl RowVersions {
             |table: &&Table| table.role == change.store && table.path == *change.collection;
         let table = run.tables.iter().flatten().find(is_own)?;
         let mut changes = run.changes.clone();
-        changes.retain(|other| {
-            other.store == change.store
-                && other.collection == change.collection
-                && other.key == change.key
-        });
-        if change.key.is_empty() || changes.is_empty() {
+        changes.retain(|other| other.is_of_same_item(change));
+        if change.item.primary_key().is_empty() || changes.is_empty() {
             return None;
         }
         Some(Self {
@@ -76,8 +73,9 @@ impl RowVersions {
     }
 
     /// A version with its compared columns.
-    pub fn fields(&self, values: &Values) -> Fields {
-        let field = |column: &Column| Some((column.clone(), values.get(&column.name)?.clone()));
+    pub fn fields(&self, version: &Version) -> Fields {
+        let field =
+            |column: &Column| Some((column.clone(), version.get(&column.name)?.first().cloned()));
         self.columns.iter().filter_map(field).collect()
     }
 }

@@ -121,7 +121,7 @@ fn a_commit_goes_to_the_call_that_is_answered_first() {
         &[(1, &["jobs: id=7 > id=7 state=first"]), (1, &["jobs: id=7 > id=7 state=second"])],
     );
     assert!(run.changes.iter().map(|change| change.call()).eq([Some(1), Some(0)]));
-    assert_eq!(run.changes[1].before.as_ref().unwrap()["state"].as_deref(), Some("first"));
+    assert_eq!(run.changes[1].before.as_ref().unwrap()["state"], ["first"]);
 }
 
 #[test]

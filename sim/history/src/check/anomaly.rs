@@ -4,7 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use super::rule::RuleId;
 use crate::cause::redelivery_behind;
-use crate::changes::{KeyVersions, RowVersions, Versions};
+use crate::changes::{RecordVersions, RowVersions, Versions};
 use crate::comparison::Difference;
 use crate::history::History;
 use crate::operation::Operation;
@@ -160,7 +160,7 @@ pub enum Evidence {
         violation: Box<StateViolation>,
         reference: Arc<History>,
         compared: Compared,
-        versions: Option<KeyVersions>,
+        versions: Option<RecordVersions>,
     },
     /// The late write of a replaced worker.
     Takeover(Box<StaleEffect>),
@@ -175,11 +175,11 @@ pub enum Evidence {
 }
 
 impl Evidence {
-    /// The versions of the row or key that ends wrong, if its store has reported them.
+    /// The versions of the item that ends wrong, if its store has reported them.
     pub fn versions(&self) -> Option<Versions> {
         match self {
             Self::Rows { versions, .. } => versions.clone().map(Versions::Row),
-            Self::State { versions, .. } => versions.clone().map(Versions::Key),
+            Self::State { versions, .. } => versions.clone().map(Versions::Record),
             Self::Takeover(effect) => effect.versions.clone(),
             _ => None,
         }

@@ -16,7 +16,7 @@ use super::retry;
 use super::rule::DefaultRule;
 use super::state_references::StateReferences;
 use crate::baseline::Baseline;
-use crate::changes::{KeyVersions, RowVersions};
+use crate::changes::{RecordVersions, RowVersions};
 use crate::history::History;
 use crate::rules::missing::Judge;
 use crate::rules::rows::uncovered::{self, Doubled};
@@ -183,7 +183,8 @@ impl FinalState {
                 compared
             };
             let is_note = matches!(excuse, Some(Excuse::RecordedState));
-            let versions = if is_note { None } else { KeyVersions::of(run, &violation.difference) };
+            let versions =
+                if is_note { None } else { RecordVersions::of(run, &violation.difference) };
             let evidence =
                 Evidence::State { violation: violation.into(), reference, compared, versions };
             anomalies.push(Anomaly {

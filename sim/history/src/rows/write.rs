@@ -7,7 +7,7 @@ use holdover_standin::words;
 use holdover_wire::{Access, Cell, Cells, Change};
 
 use super::table::{Column, Extent, Row, Table, bare_name, date_of, names_table};
-use crate::changes::change::{Author, StoreChange, Values};
+use crate::changes::change::{Author, ItemId, StoreChange, Values, version_of_row};
 use crate::operation::{Host, Operation};
 use crate::text::{Words, group, is_name, surplus, words_of};
 
@@ -199,22 +199,24 @@ fn file_write(commit: Commit<'_>, table: &Table, old: Option<&Row>, new: Option<
         names.extend(tokens.filter(|word| is_name(word)).map(String::from));
     }
     let label = format!("{verb} {}", table.name);
-    let values = |row: &Row| -> Values {
-        table.columns.iter().map(|column| column.name.clone()).zip(row.iter().cloned()).collect()
+    let values = |row: &Row| {
+        version_of_row(table.columns.iter().map(|column| column.name.clone()).zip(row.clone()))
     };
     let logged = StoreChange {
         store: Arc::clone(&table.role),
         collection: table.path.as_str().into(),
-        key: new.or(old).map_or_default(|row| key_of(table, row)),
+        item: ItemId::Row(new.or(old).map_or_default(|row| key_of(table, row))),
         before: old.map(values),
         after: new.map(values),
         at_ns: commit.at_ns,
         by: Some(Author {
             host: commit.writer.clone(),
-            label: label.clone(),
+            thread: commit.thread,
+            label: Some(label.clone()),
             call: None,
             request: None,
         }),
+        is_expiry: false,
     };
     let store = Arc::clone(&table.role);
     let access =

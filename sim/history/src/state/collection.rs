@@ -9,7 +9,7 @@ use holdover_standin::words;
 use super::leaves::Leaf;
 use super::queues;
 use super::record::{Omission, PRESENCE, Record, Source};
-use crate::changes::KeyLog;
+use crate::changes::{FileLog, KeyLog};
 use crate::comparison::{hide_replicas, mask_times, unix_s};
 use crate::text::ASSUMED_STATES;
 
@@ -99,6 +99,8 @@ pub struct State {
     pub has_redis: bool,
     /// The logs of those servers.
     pub key_logs: Vec<Arc<KeyLog>>,
+    /// The logs of the hosts whose files were read.
+    pub file_logs: Vec<Arc<FileLog>>,
     /// A second reading, which shows what the reads themselves change. Only one reference of a workload has it.
     pub repeated: Option<Box<State>>,
 }

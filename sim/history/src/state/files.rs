@@ -62,12 +62,21 @@ impl<'a> FilePath<'a> {
                 .is_some_and(|(_, end)| words::is_among(end, TEMPORARY_EXTENSIONS))
     }
 
+    /// Whether the file is temporary or a log, whatever its content.
+    pub fn is_left_out(self) -> bool {
+        self.is_temporary() || self.has_name_of_log()
+    }
+
+    fn has_name_of_log(self) -> bool {
+        self.local.to_lowercase().split(['/', '.']).any(|part| words::is_among(part, LOG_NAMES))
+    }
+
     fn is_log(self, bytes: &[u8]) -> bool {
         let path = self.local.to_lowercase();
         let text = leaves::as_text(bytes).filter(|text| !text.is_empty());
         // Further up, `journal` may be the name of the application, unless the file has a format of its own.
         let near = path.rsplit('/').take(if text.is_some() { 2 } else { usize::MAX });
-        path.split(['/', '.']).any(|part| words::is_among(part, LOG_NAMES))
+        self.has_name_of_log()
             || near.flat_map(|name| name.split('.')).any(|part| part == "journal")
             || text.map_or(self.database().is_some(), has_log_lines)
     }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::leaves::{self, Leaf, pattern};
+use crate::changes::change::Version;
 use crate::stored_text;
 
 /// The most keys of a server, members of a key, or files of a host.
@@ -129,6 +130,17 @@ impl Record {
     #[must_use]
     pub fn expiring(self, ttl_ms: u64) -> Self {
         Self { ttl_ns: Some(ttl_ms.saturating_mul(1_000_000)), ..self.omitted(Omission::Expires) }
+    }
+
+    pub fn into_version(self) -> Version {
+        let mut version = Version::new();
+        for Leaf { path, value, .. } in self.leaves {
+            version.entry(path).or_default().push(value);
+        }
+        for values in version.values_mut() {
+            values.sort();
+        }
+        version
     }
 
     pub fn of_key(role: &Arc<str>, name: &str, content: &Content) -> Self {

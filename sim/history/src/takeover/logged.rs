@@ -1,126 +1,130 @@
-//! What the old attempt has changed on the servers that [report their changes](crate::changes).
+//! What the old attempt has changed in the stores that [report their changes](crate::changes).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::late::{Evidence, LateChange, OldAttempt};
-use super::snapshot::{Collection, CollectionKind, Snapshot};
-use crate::changes::{KeyChange, StoreChange, Values};
+use super::late::{Evidence, LateCall, LateChange, OldAttempt};
+use super::snapshot::{Collection, CollectionKind, Item, Snapshot};
+use crate::changes::{ItemId, StoreChange, Version, version_of_row};
 use crate::history::History;
 use crate::rows::{Row, Table};
-use crate::state::leaves::pattern;
-use crate::state::{Leaf, Source};
 use crate::text::group;
 
+/// A change, with the call of the old attempt that is behind it.
+struct OwnChange {
+    change: StoreChange,
+    call: LateCall,
+    evidence: Evidence,
+}
+
 impl OldAttempt<'_> {
-    /// One change for each row, with only the columns that the attempt itself has set.
+    /// One change for each item, with only the values that the attempt itself has set, added or removed.
     ///
     /// `before` is the run when the worker resumes, and `snapshot` its state.
     pub(super) fn logged_changes(&self, before: &History, snapshot: &Snapshot) -> Vec<LateChange> {
+        let own = self.own_changes();
+        let items = group(own.iter().enumerate(), |(place, OwnChange { change, .. })| {
+            // Nothing shows which changes of a table without a key belong together.
+            let is_keyless = matches!(&change.item, ItemId::Row(key) if key.is_empty());
+            (&change.store, &change.collection, &change.item, is_keyless.then_some(*place))
+        });
+        let changes = items.into_values().filter_map(|versions| {
+            self.joined(versions.into_iter().map(|(_, own)| own).collect(), before, snapshot)
+        });
+        changes.collect()
+    }
+
+    /// Those of one item are in order.
+    fn own_changes(&self) -> Vec<OwnChange> {
         let run = self.run.history;
-        let own = run.changes.iter().enumerate().filter_map(|(place, change)| {
-            let late = self.calls.iter().find(|late| Some(late.index) == change.call())?;
-            run.logs_every_row_of(late.index).then_some((place, change, *late))
-        });
-        // Nothing shows which changes of a table without a key belong together.
-        let rows = group(own, |(place, change, _)| {
-            (
-                &change.store,
-                &change.collection,
-                &change.key,
-                change.key.is_empty().then_some(*place),
-            )
-        });
-        let mut changes = Vec::new();
-        for versions in rows.into_values() {
-            let (_, first, _) = versions[0];
-            let (_, last, call) = versions[versions.len() - 1];
-            let Some(table) = table_of(first, run) else { continue };
-            let mut old = first.before.clone();
-            if let Some(old) = old.as_mut().filter(|old| old.len() < table.columns.len()) {
-                for (column, value) in stored_row(first, before).unwrap_or_default() {
-                    old.entry(column).or_insert(value);
+        let peers = self.calls.iter().filter_map(|late| self.run.call(late.index).peer_name());
+        let peers: BTreeSet<_> = peers.collect();
+        let received: Vec<_> = peers.iter().map(|peer| (*peer, run.requests_to(peer))).collect();
+        let is_late = |calls: &[usize]| calls.iter().any(|call| self.own_call(*call).is_some());
+        let rows = run.changes.iter().filter(|change| change.at_ns >= self.resumed_ns);
+        let logs = run.state.iter().flat_map(|state| &state.file_logs);
+        let files = logs
+            .filter(|log| peers.contains(&*log.host.name))
+            .flat_map(|log| log.changes(run, usize::MAX, |_, requests| is_late(requests)));
+        let all = rows
+            .map(|change| StoreChange::clone(change))
+            .chain(self.key_changes.values().flatten().cloned())
+            .chain(files.flatten())
+            .chain(run.stand_in_changes());
+        let own = all.filter_map(|change| {
+            let by = change.by.as_ref()?;
+            let calls = if let Some(call) = by.call {
+                vec![call]
+            } else {
+                let (_, requests) = received.iter().find(|(host, _)| **host == *by.host.name)?;
+                requests.behind_write(by.thread, change.at_ns)
+            };
+            let call = calls.iter().rev().find_map(|call| self.own_call(*call))?;
+            let rivals = calls.iter().filter(|call| self.own_call(**call).is_none());
+            let evidence = rivals.map(|rival| {
+                if self.is_for_worker(*rival) {
+                    Evidence::SharedWithWorker
+                } else {
+                    Evidence::SharedWithOthers
                 }
-            }
-            let new = versions.iter().fold(old.clone(), |row, (_, change, _)| applied(change, row));
-            let [old, new] =
-                [old, new].map(|row| Some(snapshot.item_of(table, &in_order(table, &row?))));
-            let Some((key, _)) = old.clone().or(new.clone()).filter(|_| old != new) else {
-                continue;
-            };
-            let role = Arc::clone(&table.role);
-            changes.push(LateChange {
-                collection: Collection {
-                    kind: CollectionKind::Table,
-                    role,
-                    name: table.name.clone(),
-                },
-                key,
-                before: old.map(|(_, item)| item),
-                after: new.map(|(_, item)| item),
-                call,
-                evidence: Evidence::Exclusive,
-                logged: Some(Arc::clone(last)),
             });
-        }
-        changes
+            let evidence = evidence.min().unwrap_or(Evidence::Exclusive);
+            self.is_logged(call.index).then_some(OwnChange { change, call, evidence })
+        });
+        own.collect()
     }
 
-    /// One change for each key, with only the values that the attempt itself has added or removed.
-    pub(super) fn logged_key_changes(&self, snapshot: &Snapshot) -> Vec<LateChange> {
-        let mut changes = Vec::new();
-        let keys = self
-            .key_changes
-            .values()
-            .flat_map(|own| group(own, |change| (change.database, &change.name)));
-        for ((_, name), mut versions) in keys {
-            // An expiry would hide what the attempt has written before it.
-            if versions.iter().any(|change| !change.is_expiry) {
-                versions.retain(|change| !change.is_expiry);
-            }
-            let author = versions[versions.len() - 1].by.as_ref().and_then(|by| by.call);
-            let Some(call) = self.calls.iter().find(|late| Some(late.index) == author) else {
-                continue;
-            };
-            let Some(server) = &self.run.call(call.index).peer else { continue };
-            let old = versions[0].before.clone();
-            let new = versions.iter().fold(old.clone(), |key, change| applied_to_key(change, key));
-            let [before, after] = [old, new].map(|key| Some(snapshot.item_of_key(&key?)));
-            if before != after {
-                changes.push(LateChange {
-                    collection: Collection {
-                        kind: CollectionKind::Records(Source::Key),
-                        role: Arc::clone(&server.role),
-                        name: pattern(name),
-                    },
-                    key: name.clone(),
-                    before,
-                    after,
-                    call: *call,
-                    evidence: Evidence::Exclusive,
-                    logged: None,
-                });
+    /// `None` if the changes of an item cancel each other.
+    fn joined(
+        &self,
+        mut versions: Vec<&OwnChange>,
+        before: &History,
+        snapshot: &Snapshot,
+    ) -> Option<LateChange> {
+        // An expiry would hide what the attempt has written before it.
+        if versions.iter().any(|own| !own.change.is_expiry) {
+            versions.retain(|own| !own.change.is_expiry);
+        }
+        let evidence = versions.iter().map(|own| own.evidence).max()?;
+        versions.retain(|own| own.evidence == evidence);
+        let (first, last) = (&versions.first()?.change, versions.last()?);
+        let mut old = first.before.clone();
+        if let Some(old) = &mut old {
+            for (column, values) in stored_row(first, old, before).unwrap_or_default() {
+                old.entry(column).or_insert(values);
             }
         }
-        changes
+        let new = versions.iter().fold(old.clone(), |item, own| own.change.applied_to(item));
+        let (collection, key, [old, new]) = self.items(first, [old, new], snapshot)?;
+        (old != new).then(|| LateChange {
+            collection,
+            key,
+            before: old,
+            after: new,
+            call: last.call,
+            evidence,
+            logged: Some(last.change.clone()),
+        })
     }
-}
 
-fn applied_to_key(change: &KeyChange, key: Option<Vec<Leaf>>) -> Option<Vec<Leaf>> {
-    let (Some(mut leaves), Some(_), Some(_)) = (key, &change.before, &change.after) else {
-        return change.after.clone();
-    };
-    for (path, [lost, gained]) in change.differences() {
-        for value in lost {
-            // Another writer may have replaced the value that an earlier change has left.
-            let places = || (0..leaves.len()).filter(|place| leaves[*place].path == path);
-            let same = places().find(|place| leaves[*place].value == value);
-            if let Some(place) = same.or(places().next().filter(|_| !path.contains("[]"))) {
-                leaves.swap_remove(place);
-            }
+    /// The place of a change's item in a snapshot, and two of its versions in that form. `None` if it is not compared.
+    fn items(
+        &self,
+        change: &StoreChange,
+        versions: [Option<Version>; 2],
+        snapshot: &Snapshot,
+    ) -> Option<(Collection, String, [Option<Item>; 2])> {
+        if let Some((collection, key)) = Collection::of_record(change) {
+            let items = versions.map(|version| Some(snapshot.item_of_record(&version?)));
+            return Some((collection, key, items));
         }
-        leaves.extend(gained.into_iter().map(|value| Leaf::new(path, value)));
+        let table = table_of(change, self.run.history)?;
+        let rows = versions.map(|row| Some(snapshot.item_of(table, &in_order(table, &row?))));
+        let (key, _) = rows.iter().flatten().next()?;
+        let (role, name) = (Arc::clone(&table.role), table.name.clone());
+        let collection = Collection { kind: CollectionKind::Table, role, name };
+        Some((collection, key.clone(), rows.map(|row| Some(row?.1))))
     }
-    Some(leaves)
 }
 
 fn table_of<'a>(change: &StoreChange, run: &'a History) -> Option<&'a Table> {
@@ -128,24 +132,21 @@ fn table_of<'a>(change: &StoreChange, run: &'a History) -> Option<&'a Table> {
     tables.find(|table| table.role == change.store && table.path == *change.collection)
 }
 
-/// The row of a change at the end of an earlier history. A stream may leave out its old values.
-fn stored_row(change: &StoreChange, run: &History) -> Option<Values> {
-    let table = table_of(change, run).filter(|_| !change.key.is_empty())?;
+/// The row of a change at the end of an earlier history, if its stream has left out some of the `old` values.
+fn stored_row(change: &StoreChange, old: &Version, run: &History) -> Option<Version> {
+    let key = change.item.primary_key();
+    let table = table_of(change, run)?;
+    if key.is_empty() || old.len() >= table.columns.len() {
+        return None;
+    }
     let has_key = |row: &&Row| {
         let mut fields = table.columns.iter().zip(*row);
-        fields.all(|(column, value)| change.key.get(&column.name).is_none_or(|key| key == value))
+        fields.all(|(column, value)| key.get(&column.name).is_none_or(|key| key == value))
     };
     let row = table.rows.iter().find(has_key)?;
-    Some(table.columns.iter().map(|column| column.name.clone()).zip(row.iter().cloned()).collect())
+    Some(version_of_row(table.columns.iter().map(|column| column.name.clone()).zip(row.clone())))
 }
 
-fn applied(change: &StoreChange, row: Option<Values>) -> Option<Values> {
-    let after = change.after.as_ref()?;
-    let Some(mut row) = row.filter(|_| change.before.is_some()) else { return Some(after.clone()) };
-    row.extend(change.updated_columns().map(|column| (column.clone(), after[column].clone())));
-    Some(row)
-}
-
-fn in_order(table: &Table, values: &Values) -> Row {
-    table.columns.iter().map(|column| values.get(&column.name).cloned().flatten()).collect()
+fn in_order(table: &Table, version: &Version) -> Row {
+    table.columns.iter().map(|column| version.get(&column.name)?.first().cloned()).collect()
 }

@@ -6,16 +6,16 @@
 //! | Question | Module |
 //! | --- | --- |
 //! | Before which steps can a worker stall? | [`jobs`] |
-//! | Has another attempt claimed the same work, and where can it be held? | [`succession`], and [`listed`] if a poll lists several jobs |
+//! | Has another attempt claimed the same work, and where can it be held? | [`succession`], with [`changed_rows`], and [`listed`] if a poll lists several jobs |
+//! | Which calls does the old attempt still make? | [`late`] |
 //! | Does a late call ask for a new lease, or end the old job? | [`lease_request`] |
-//! | What has the old attempt changed? | [`logged`] if the store says so. Otherwise [`late`], from two [`snapshot`]s, and [`bursts`] with their [`control`]s if other calls write there too |
+//! | What has the old attempt changed? | [`logged`] if the store says so, and otherwise [`unlogged`], from two [`snapshot`]s |
 //! | Does that change the result? | [`result`], from a run in which it never resumes |
 //!
 //! [`verdict`] asks the last two. The harness makes the runs.
 
 mod attempts;
-mod bursts;
-mod control;
+mod changed_rows;
 mod jobs;
 mod late;
 mod lease_request;
@@ -26,6 +26,7 @@ mod snapshot;
 mod succession;
 #[cfg(test)]
 mod tests;
+mod unlogged;
 mod verdict;
 
 pub use jobs::{Jobs, Stall};

@@ -6,13 +6,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use holdover_standin::{Change, Fate};
-
+use crate::changes::{ItemId, StoreChange, Version};
 use crate::comparison::mask_times;
 use crate::history::History;
-use crate::rows::{Column, Row, Table};
+use crate::rows::{Column, Row, Table, names_table};
 use crate::state::leaves::{add_value, pattern};
-use crate::state::{Leaf, Omission, PRESENCE, Source};
+use crate::state::{Omission, PRESENCE, Source};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum CollectionKind {
@@ -30,6 +29,27 @@ pub struct Collection {
     /// The role of the host that has it.
     pub role: Arc<str>,
     pub name: String,
+}
+
+impl Collection {
+    /// The collection and the key of a change's item, unless that is a row.
+    pub(super) fn of_record(change: &StoreChange) -> Option<(Self, String)> {
+        let (kind, key) = match &change.item {
+            ItemId::Row(_) => return None,
+            ItemId::Key { name, .. } => (CollectionKind::Records(Source::Key), name.clone()),
+            ItemId::File { path } => (CollectionKind::Records(Source::File), path.clone()),
+            ItemId::Object { path } => (CollectionKind::Objects, path.clone()),
+            ItemId::Effect { serial } => (CollectionKind::Effects, serial.to_string()),
+        };
+        let (role, name) = (Arc::clone(&change.store), change.collection.to_string());
+        Some((Self { kind, role, name }, key))
+    }
+
+    pub(super) fn is_table(&self, role: &str, table: &str) -> bool {
+        self.kind == CollectionKind::Table
+            && *self.role == *role
+            && (names_table(&self.name, table) || names_table(table, &self.name))
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -129,16 +149,13 @@ impl Snapshot {
         (key.join(", "), item)
     }
 
-    /// A key with these values.
-    pub(super) fn item_of_key(&self, leaves: &[Leaf]) -> Item {
+    /// A key, a file or an object.
+    pub(super) fn item_of_record(&self, version: &Version) -> Item {
         let mut item = Item::new();
-        for leaf in leaves {
-            if let Some(value) = self.value(&leaf.value) {
-                item.entry(leaf.path.clone()).or_default().push(value);
+        for (field, texts) in version {
+            for value in texts.iter().filter_map(|text| self.value(text)) {
+                item.entry(field.clone()).or_default().push(value);
             }
-        }
-        for values in item.values_mut() {
-            values.sort_by(|one, other| one.text.cmp(&other.text));
         }
         item
     }
@@ -194,27 +211,14 @@ impl Snapshot {
     }
 
     fn add_writes(&mut self, history: &History) {
-        for outside in history.writes.iter().filter(|one| one.write.fate == Fate::Landed) {
-            let write = &outside.write;
-            let mut fields = self.new_item();
-            for (name, text) in &write.parameters {
-                fields.insert(name.clone(), Vec::from_iter(self.value(text)));
-            }
-            let (kind, name, key) = match &write.object {
-                Some(path) if write.change != Change::Adds => {
-                    (CollectionKind::Objects, pattern(path), path.clone())
-                }
-                _ => (CollectionKind::Effects, write.operation.clone(), write.serial.to_string()),
-            };
-            let collection = Collection { kind, role: Arc::clone(&outside.host), name };
+        for change in history.stand_in_changes() {
+            let Some((collection, key)) = Collection::of_record(&change) else { continue };
+            let after = change.after.as_ref().map(|version| self.item_of_record(version));
             let items = &mut self.collections.entry(collection).or_default().all;
-            match (kind, write.change) {
-                (CollectionKind::Objects, Change::Deletes) => drop(items.remove(&key)),
-                (CollectionKind::Objects, Change::Merges) => {
-                    items.entry(key).or_default().extend(fields);
-                }
-                _ => drop(items.insert(key, fields)),
-            }
+            match after {
+                Some(item) => items.insert(key, item),
+                None => items.remove(&key),
+            };
         }
     }
 }

@@ -4,10 +4,13 @@ use std::sync::Arc;
 
 use super::lease_request::{LeaseRequest, final_values};
 use super::*;
+use crate::changes::{Commit, CommitTime, Edit, Stream, Values};
 use crate::check::NotJudged;
 use crate::history::History;
+use crate::operation::Operation;
+use crate::rows::Tables;
 use crate::state::{Content, Record, State};
-use crate::testing::{Script, host, run};
+use crate::testing::{Script, host, run, table};
 
 const LIST: &str = r#"SELECT jobs . "id" AS "jobs_id", state AS jobs_state"#;
 const CLAIM: &str = "UPDATE jobs SET state = ?, attempt = ?, worker = ? | state=20";
@@ -151,6 +154,52 @@ fn only_an_attempt_at_the_same_job_is_a_successor() {
     assert_eq!(found.second_claim.returned, ["id=1 attempt=2"]);
     assert_eq!(found.step.sent, [format!("{FINISH} | state=50 id=1")]);
     assert_eq!(found.hold_ns / 1_000_000_000, 8, "one poll, and the time to react");
+}
+
+/// Gives each call of `run` that has found a row the change of one of the `jobs`, in order.
+fn log_changes(run: &mut History, jobs: &[u8]) {
+    let writes = run.operations.iter().filter(|call| !call.is_idle);
+    let commit = |(call, job): (&Operation, &u8)| {
+        let row = |state: u64| {
+            let cells = [("id", job.to_string()), ("state", state.to_string())];
+            Some(cells.map(|(column, value)| (column.into(), Some(value))).into())
+        };
+        let (before, after) = (row(0), row(call.at_ns));
+        let edit = Edit { table: "app.public.jobs".into(), key: Values::new(), before, after };
+        Commit { time: CommitTime::Run { ns: call.at_ns + 1_000 }, edits: vec![edit] }
+    };
+    let commits = writes.zip(jobs).map(commit).collect();
+    let mut stream =
+        Stream { host: "db".into(), commits, read_ns: run.end_ns, ..Stream::default() };
+    let tables = [table("jobs: id state")];
+    stream.complete(&tables);
+    run.set_tables(Tables::from_iter(tables).with_streams(vec![stream]));
+}
+
+#[test]
+fn the_log_shows_the_job_of_an_attempt_whose_messages_do_not() {
+    let work = |script: &mut Script, worker: &str| {
+        script.sql(worker, CLAIM, 1);
+        script.wait(1);
+        script.sql(worker, FINISH, 1);
+    };
+    let mut usual = run(&[], |script| {
+        work(script, "a");
+        work(script, "b");
+        idle(script, &["a", "b"]);
+    });
+    log_changes(&mut usual, &[1, 1, 2, 2]);
+    assert!(Jobs::of(&usual).needs_logs(Stall { claim: 0, step: 1 }));
+    for (job, is_successor) in [(1, true), (2, false)] {
+        let mut stalled = run(&[], |script| {
+            script.sql("a", CLAIM, 1);
+            idle(script, &["b"]);
+            work(script, "b");
+            idle(script, &["b"]);
+        });
+        log_changes(&mut stalled, &[1, job, job]);
+        assert_eq!(successor(&usual, &stalled).is_some(), is_successor, "{job}");
+    }
 }
 
 /// A poll that lists jobs, each with the answer to the request for it. An empty answer refuses the job.
@@ -622,8 +671,6 @@ fn an_epoch_does_not_make_a_successor_look_like_the_next_job() {
 struct Ends {
     own: Arc<History>,
     twin: Arc<History>,
-    /// The run without the last burst, if other hosts go on during it.
-    control: Option<Arc<History>>,
     references: Vec<Arc<History>>,
     is_destination: bool,
 }
@@ -633,10 +680,6 @@ impl Experiment for Ends {
     fn until(&self, end_ns: u64) -> Option<Arc<History>> {
         let last = self.own.operations.iter().rfind(|call| &*call.host.name == "a")?;
         Some(Arc::clone(if end_ns < last.at_ns { &self.twin } else { &self.own }))
-    }
-
-    fn keys(&self, stop_ns: u64, end_ns: u64) -> Option<Arc<History>> {
-        self.control.clone().filter(|_| stop_ns < end_ns).or_else(|| self.until(stop_ns))
     }
 
     fn twin(&self) -> Option<Arc<History>> {
@@ -683,7 +726,6 @@ fn verdict(references: [&str; 2], twin: &str, own: &str, is_destination: bool) -
     let ends = Ends {
         own: ending(own, Some(usize::from(own != twin))),
         twin: ending(twin, None),
-        control: None,
         references: references.into(),
         is_destination,
     };
@@ -786,13 +828,7 @@ fn a_status_moves_on_although_no_step_of_its_job_names_the_column() {
     });
     let usual = Arc::new(usual);
     let references = vec![usual; 2];
-    let ends = Ends {
-        own: own.into(),
-        twin: twin.into(),
-        control: None,
-        references,
-        is_destination: false,
-    };
+    let ends = Ends { own: own.into(), twin: twin.into(), references, is_destination: false };
     assert_eq!(judged(&ends), "failure");
 }
 
@@ -829,13 +865,7 @@ fn the_number_of_a_worker_is_no_status_although_the_finish_resets_it() {
         });
         let usual = Arc::new(usual);
         let references = vec![usual; 2];
-        let ends = Ends {
-            own: own.into(),
-            twin: twin.into(),
-            control: None,
-            references,
-            is_destination: false,
-        };
+        let ends = Ends { own: own.into(), twin: twin.into(), references, is_destination: false };
         assert_eq!(judged(&ends), expected, "{second}");
     }
 }
@@ -852,55 +882,62 @@ fn taken_over(result: &str, sequel: impl Fn(&mut Script)) -> History {
     })
 }
 
-/// `a` resumes with a `late` statement, and `web` sends a `rival` one. Between them, they change the job's result.
-fn verdict_beside_rival(late: &str, rival: &str) -> &'static str {
-    let own = taken_over("lost", |script| {
+/// `a` resumes with a `late` statement, and the housekeeping of some host sends a `rival` one. Between them, they change
+/// the job's result.
+fn verdict_beside_rival(late: &str, [sender, rival]: [&str; 2]) -> &'static str {
+    let mut own = taken_over("lost", |script| {
         finish(script, "a", 1, 0);
+        script.sql(sender, rival, 1);
         script.sql("a", late, 1);
-        script.sql("web", rival, 1);
     });
-    let usual = Arc::new(usual(1, &["jobs: id result, 1 passed"]));
-    let references = vec![usual; 2];
+    let mut usual = run(&["jobs: id result, 1 passed"], |script| {
+        claim(script, "a", 1, 1);
+        finish(script, "a", 1, 1);
+        for _ in 0..4 {
+            idle(script, &["a", "b"]);
+            script.sql(sender, &format!("{rival} "), 1);
+        }
+    });
+    // The worker's two threads may send the same statement, with another shape.
+    let place = own.operations.len() - 2;
+    own.operations[place].thread = Some(2);
+    for call in usual.operations.iter_mut().filter(|call| call.sent == [format!("{rival} ")]) {
+        Arc::make_mut(call.request.as_mut().unwrap()).shape.push_str("chore");
+        own.operations[place].request.clone_from(&call.request);
+        call.thread = Some(2);
+    }
     judged(&Ends {
         own: own.into(),
         twin: taken_over("passed", |_| {}).into(),
-        control: None,
-        references,
+        references: vec![Arc::new(usual); 2],
         is_destination: false,
     })
 }
 
 #[test]
-fn words_do_not_show_which_procedure_has_changed_a_row() {
+fn without_a_log_a_late_write_counts_if_it_can_have_made_the_change() {
+    const SETS_RESULT: &str = "UPDATE jobs SET result = ? | id=1";
+    const SETS_OTHER: &str = "UPDATE jobs SET seen = ? | id=1";
+    // The run in which the worker never resumes has the calls of other hosts too, but not those of its own threads.
     for (late, rival, expected) in [
-        ("CALL finish | 1 lost", "CALL list | 1 passed lost", "failure"),
-        ("CALL finish | 1 lost", "UPDATE jobs SET seen = ? | id=1", "failure"),
-        ("CALL finish | 1 lost", "UPDATE jobs SET result = ? | id=2", "failure"),
-        ("CALL give_up | 1", "CALL list | 1 lost", "question"),
-        ("CALL give_up", "CALL check_in", "question"),
-        ("INSERT endings | 1", "CALL list | 1 lost", "question"),
-        ("CALL give_up | 1", "UPDATE jobs SET result = ? | result=lost id=1", "holds"),
-        ("INSERT endings | 1", "UPDATE jobs SET seen = ? | id=1", "holds"),
+        ("CALL finish", ["web", "CALL list"], "failure"),
+        ("CALL finish", ["web", SETS_RESULT], "failure"),
+        ("CALL finish", ["a", SETS_OTHER], "failure"),
+        ("CALL finish", ["a", "CALL check_in"], "question"),
+        (SETS_RESULT, ["a", SETS_RESULT], "question"),
+        (SETS_OTHER, ["web", SETS_RESULT], "holds"),
+        ("INSERT endings | 1", ["web", "CALL list"], "holds"),
+        // Either may have a trigger.
+        ("INSERT endings | 1", ["web", SETS_OTHER], "failure"),
     ] {
-        assert_eq!(verdict_beside_rival(late, rival), expected, "{late}; {rival}");
-    }
-}
-
-#[test]
-fn a_statement_does_not_answer_for_a_column_that_it_does_not_assign() {
-    let late = "UPDATE jobs SET result = ? | id=1";
-    for (rival, expected) in [
-        ("UPDATE jobs SET seen = ? | id=1 seen=lost", "failure"),
-        ("UPDATE jobs SET result = ? | id=1 result=lost", "holds"),
-    ] {
-        assert_eq!(verdict_beside_rival(late, rival), expected, "{rival}");
+        assert_eq!(verdict_beside_rival(late, rival), expected, "{late}; {rival:?}");
     }
 }
 
 #[test]
 fn a_row_that_another_host_may_have_changed_during_the_read_does_not_fail_a_destination() {
     const LATE: &str = "UPDATE jobs SET result = ? | result=lost id=1";
-    for (late, expected) in [("INSERT jobs | id=2", "not judged"), (LATE, "failure")] {
+    for (late, expected) in [("INSERT jobs | id=2", "holds"), (LATE, "not judged")] {
         let mut own = taken_over("lost", |script| {
             finish(script, "a", 1, 0);
             script.sql("a", late, 1);
@@ -912,7 +949,6 @@ fn a_row_that_another_host_may_have_changed_during_the_read_does_not_fail_a_dest
         let ends = Ends {
             own: own.into(),
             twin: taken_over("passed", |_| {}).into(),
-            control: None,
             // Without rows in a reference, only the rule of destinations can object.
             references: vec![usual(1, &["jobs: id result"]).into()],
             is_destination: true,
@@ -949,7 +985,6 @@ fn verdict_on_lost_key(late: &str, chore: Option<&str>, ttl_ms: Option<u64>) -> 
     judged(&Ends {
         own: with_keys(own, &[]),
         twin: with_keys(taken_over("passed", |_| {}), &["lock"]),
-        control: None,
         // Without keys in a reference, only the rule of destinations can object.
         references: vec![with_keys(usual(1, &["jobs: id result, 1 passed"]), &[])],
         is_destination: true,
@@ -971,106 +1006,14 @@ fn a_lost_key_may_have_expired_only_if_its_time_was_up() {
     }
 }
 
-/// What the control of a burst has of another host's call.
-#[derive(Clone, Copy, Debug)]
-enum InControl {
-    OnTime,
-    Moved,
-    Absent,
-}
-
-/// `web` sends a `chore` within a burst of `a`, and the key `lock` is then gone. `is_kept` says whether the control has it.
-/// Each of the `late` commands may be followed by ` => ` and its reply.
-fn verdict_on_burst(late: &str, chore: &str, in_control: InControl, is_kept: bool) -> &'static str {
-    let with_keys = |mut run: History, has_lock: bool| {
-        let record = Record::of_key(&"db".into(), "lock", &Content::String("held".into()));
-        let records = Vec::from_iter(has_lock.then_some(record));
-        run.state = Some(State::new(records, 1_767_225_600, &[]));
-        Arc::new(run)
-    };
-    let resumed = || {
-        let mut run = taken_over("passed", |script| {
-            finish(script, "a", 1, 0);
-            script.command("a", "DEL draft", 1);
-            script.command("web", chore, 1);
-            for command in late.split("; ") {
-                let (command, reply) = command.split_once(" => ").unwrap_or((command, ":1"));
-                script.command("a", command, 1);
-                script.returns(&format!("{reply}\r\n"));
-            }
-        });
-        for call in run.operations.iter_mut().filter(|call| call.peer_name() == Some("cache")) {
-            call.peer = Some(host("db"));
-        }
-        run
-    };
-    let mut control = resumed();
-    control.operations.retain(|call| &*call.host.name == "web");
-    match in_control {
-        InControl::OnTime => {}
-        InControl::Moved => *control.operations[0].delivery.arrived_ns.as_mut().unwrap() -= 1,
-        InControl::Absent => control.operations.clear(),
-    }
-    judged(&Ends {
-        own: with_keys(resumed(), false),
-        twin: with_keys(taken_over("passed", |_| {}), true),
-        control: Some(with_keys(control, is_kept)),
-        references: vec![with_keys(usual(1, &["jobs: id result, 1 passed"]), false)],
-        is_destination: true,
-    })
-}
-
 #[test]
-fn a_key_that_the_control_loses_too_is_not_lost_by_the_burst() {
-    for late in ["EVAL purge 1 index", "EVAL release 1 lock"] {
-        for chore in ["DEL lock", "EVAL evict 0", "EXPIRE lock 1"] {
-            let verdict = verdict_on_burst(late, chore, InControl::OnTime, false);
-            assert_eq!(verdict, "holds", "{late}; {chore}");
-        }
-    }
-}
-
-#[test]
-fn a_heartbeat_that_names_a_token_does_not_clear_a_late_deletion() {
-    for heartbeat in ["EVAL extend 1 lock held", "SET lock held XX EX 10", "HSET lock state held"] {
-        for late in ["DEL lock", "DEL lock; PUBLISH gone lock", "LMPOP 1 lock LEFT"] {
-            let verdict = verdict_on_burst(late, heartbeat, InControl::Absent, true);
-            assert_eq!(verdict, "not judged", "{late}; {heartbeat}");
-        }
-    }
-}
-
-#[test]
-fn a_late_command_that_has_changed_nothing_is_not_blamed() {
-    for late in ["DEL lock => :0", "HDEL lock state => :0", "SET lock mine NX => $-1"] {
-        let verdict = verdict_on_burst(late, "EVAL release 1 lock held", InControl::Absent, true);
-        assert_eq!(verdict, "holds", "{late}");
-    }
-}
-
-#[test]
-fn a_call_that_the_control_has_too_does_not_clear_a_late_script() {
-    for (chore, in_control, expected) in [
-        ("EXPIRE lock 10", InControl::OnTime, "failure"),
-        ("EVAL renew 1 lock", InControl::OnTime, "failure"),
-        ("EVAL renew 0", InControl::OnTime, "failure"),
-        ("EVAL renew 1 lock", InControl::Moved, "not judged"),
-        ("EVAL renew 0", InControl::Moved, "not judged"),
-        ("EXPIRE lock 10", InControl::Absent, "not judged"),
-        ("DEL lock", InControl::Absent, "holds"),
-    ] {
-        let verdict = verdict_on_burst("EVAL purge 1 index", chore, in_control, true);
-        assert_eq!(verdict, expected, "{chore}; {in_control:?}");
-    }
-}
-
-#[test]
-fn a_script_is_not_blamed_for_a_key_that_another_host_may_have_deleted_during_the_read() {
+fn a_late_command_is_blamed_for_a_key_that_no_other_call_can_have_changed() {
     for (late, chore, expected) in [
-        ("EVAL release 1 lock", Some("DEL lock"), "not judged"),
-        ("EVAL release 1 lock", Some("DEL draft"), "failure"),
         ("EVAL release 1 lock", None, "failure"),
-        ("DEL lock", Some("DEL lock"), "failure"),
+        ("EVAL release 1 lock", Some("DEL draft"), "failure"),
+        ("EVAL release 1 lock", Some("DEL lock"), "not judged"),
+        ("DEL lock", Some("EVAL renew 0"), "not judged"),
+        ("DEL draft", Some("DEL lock"), "holds"),
     ] {
         assert_eq!(verdict_on_lost_key(late, chore, None), expected, "{late}; {chore:?}");
     }
@@ -1120,7 +1063,6 @@ fn a_refused_worker_may_add_a_record_of_that_but_not_its_result() {
         let ends = Ends {
             own: ending(&format!(", 1 paid, 2 {state}"), &[("b", "paid"), ("a", state)]),
             twin: ending(", 1 paid", &[("b", "paid")]),
-            control: None,
             // Without rows in a reference, only the rule of destinations can object.
             references: vec![ending("", &[("a", "paid")])],
             is_destination: true,

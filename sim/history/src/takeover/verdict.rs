@@ -18,11 +18,10 @@ use super::late::{Evidence, LateCall, LateChange, OldAttempt, assigns, is_opaque
 use super::result::{Comparison, Difference, Weight, Worker};
 use super::snapshot::{Collection, CollectionKind, Item, Snapshot, Value, outer_field};
 use super::succession::{Rivals, Succession};
-use crate::changes::{KeyVersions, RowVersions, Versions};
+use crate::changes::{ItemId, RecordVersions, RowVersions, Versions};
 use crate::check::NotJudged;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
-use crate::rows::names_table;
 use crate::state::{PRESENCE, Source};
 use crate::text::has_digit;
 use crate::work::messages::Target;
@@ -44,12 +43,8 @@ pub struct Scenes {
 
 /// The further runs of a staged takeover. Each returns a run with its state, or `None` if that cannot be read.
 pub trait Experiment {
-    /// The same run, up to a time.
+    /// The same run, up to a time. Only a store without a log needs it.
     fn until(&self, end_ns: u64) -> Option<Arc<History>>;
-
-    /// The same run, in which the worker stops at `stop_ns` and the keys are read at `end_ns`. It has no rows, but has the
-    /// calls that are made during that read.
-    fn keys(&self, stop_ns: u64, end_ns: u64) -> Option<Arc<History>>;
 
     /// The same run to its end, but the worker never resumes.
     fn twin(&self) -> Option<Arc<History>>;
@@ -93,7 +88,7 @@ pub struct StaleEffect {
     /// `None` if the data of its destination is not read.
     pub collection: Option<Collection>,
     pub changes: Vec<FieldChange>,
-    /// Those of the changed row or key, if its store has reported them.
+    /// Those of the changed item, if its store has reported them.
     pub versions: Option<Versions>,
     /// Whether only a guess could make it bookkeeping.
     pub is_doubtful: bool,
@@ -146,16 +141,6 @@ pub fn judge(
     Judge { rivals, succession, scenes, experiment, old, before }.verdict()
 }
 
-fn is_open_row_or_file(change: &LateChange) -> bool {
-    change.is_shared()
-        && !change.is_of_key()
-        && matches!(change.collection.kind, CollectionKind::Table | CollectionKind::Records(_))
-}
-
-fn is_open_key(change: &LateChange) -> bool {
-    change.is_shared() && change.is_of_key()
-}
-
 impl Judge<'_> {
     fn verdict(&self) -> Result<Verdict, NotJudged> {
         if self.old.calls.is_empty() {
@@ -180,7 +165,7 @@ impl Judge<'_> {
         let mut peers = BTreeSet::new();
         let landed = changes.iter().filter(|change| {
             let may_be_read = change.is_shared() && is_opaque(self.call(change.call.index));
-            change.evidence != Evidence::Coincidence
+            change.evidence != Evidence::SharedWithWorker
                 && !may_be_read
                 && !self.records_rejection(change)
         });
@@ -219,8 +204,7 @@ impl Judge<'_> {
 
     fn changes(&self) -> Result<Vec<LateChange>, NotJudged> {
         let mut changes = self.old.logged_changes(&self.scenes.before, &self.before);
-        changes.extend(self.old.logged_key_changes(&self.before));
-        changes.extend(self.inferred_changes()?);
+        changes.extend(self.unlogged_changes()?);
         changes.sort_by(|one, other| {
             (&one.collection, &one.key).cmp(&(&other.collection, &other.key))
         });
@@ -228,39 +212,20 @@ impl Judge<'_> {
     }
 
     /// The scene after the hold also has the worker's next jobs, so only a lack of changes is taken from it.
-    fn inferred_changes(&self) -> Result<Vec<LateChange>, NotJudged> {
+    fn unlogged_changes(&self) -> Result<Vec<LateChange>, NotJudged> {
         let peers =
             self.old.unlogged_writes().filter_map(|late| self.call(late.index).peer.as_ref());
         let roles: BTreeSet<_> = peers.map(|peer| &peer.role).collect();
-        let whole = self.old.whole();
+        let end_ns = self.old.end_ns();
         let after = self.snapshot(&self.scenes.after);
         if roles.is_empty()
-            || whole.end_ns <= self.scenes.after.end_ns
+            || end_ns <= self.scenes.after.end_ns
                 && self.before.is_like(&after, |id| roles.contains(&id.role))
         {
             return Ok(Vec::new());
         }
-        let ended = self.experiment.until(whole.end_ns).ok_or(NotJudged::UnreadState)?;
-        let until = |at_ns| {
-            if at_ns == whole.start_ns {
-                Some(Arc::clone(&self.scenes.before))
-            } else if at_ns == whole.end_ns {
-                Some(Arc::clone(&ended))
-            } else {
-                self.experiment.until(at_ns)
-            }
-        };
-        let now_s = self.scenes.now_s;
-        let changes = self.old.changes(&whole, [&self.scenes.before, &ended], now_s);
-        let changes = self.old.narrowed(changes, is_open_row_or_file, &|burst| {
-            let runs = [until(burst.start_ns)?, until(burst.end_ns)?];
-            Some(self.old.changes(burst, runs.each_ref().map(Arc::as_ref), now_s))
-        });
-        Ok(self.old.narrowed(changes, is_open_key, &|burst| {
-            let stopped_at = |stop_ns| self.experiment.keys(stop_ns, burst.end_ns);
-            let runs = [stopped_at(burst.start_ns)?, stopped_at(burst.end_ns)?];
-            Some(self.old.changes_from_control(burst, runs.each_ref().map(Arc::as_ref), now_s))
-        }))
+        let ended = self.experiment.until(end_ns).ok_or(NotJudged::UnreadState)?;
+        Ok(self.old.unlogged_changes(&self.scenes.before, &ended, self.scenes.now_s))
     }
 
     /// Whether a call has got another answer than without faults: an error, no row, or other words.
@@ -451,14 +416,14 @@ impl Judge<'_> {
                         .as_ref()
                         .map_or(change.before.is_none(), |key| *key == change.key)
             });
-            causes.min_by_key(|change| change.evidence == Evidence::Coincidence)
+            causes.min_by_key(|change| change.evidence == Evidence::SharedWithWorker)
         };
         // The twin also lacks the worker's housekeeping and next jobs, so a difference alone does not convict it.
-        let is_coincidence = |change: &LateChange| change.evidence == Evidence::Coincidence;
+        let may_be_other_work = |change: &LateChange| change.evidence == Evidence::SharedWithWorker;
         let has_no_trace = unseen.is_empty() && changes.iter().all(LateChange::is_shared);
         let may_be_unrelated = has_no_trace || self.takes_next_job();
         for difference in &mut differences {
-            if cause(difference).map_or(may_be_unrelated, is_coincidence)
+            if cause(difference).map_or(may_be_unrelated, may_be_other_work)
                 || self.may_be_of_request(difference)
             {
                 difference.weight = difference.weight.min(Weight::Doubtful);
@@ -526,7 +491,7 @@ impl Judge<'_> {
     fn is_written_by_jobs(&self, collection: &Collection) -> bool {
         let usual = &self.rivals.jobs.usual;
         let steps = &self.rivals.jobs.attempt(self.succession.stall).steps;
-        usual.row_writes_of(steps).any(|write| is_table(collection, &write.store, &write.table))
+        usual.row_writes_of(steps).any(|write| collection.is_table(&write.store, &write.table))
     }
 
     /// Whether the replaced worker's host has gone on with another job that it had claimed before.
@@ -573,7 +538,7 @@ impl Judge<'_> {
         let writes = calls.filter(move |(index, (call, act))| {
             may_write(call)
                 && act.handlers.iter().any(is_late)
-                && self.old.calls.iter().all(|late| late.index != *index)
+                && self.old.own_call(*index).is_none()
         });
         writes.map(|(_, (call, _))| call)
     }
@@ -583,7 +548,7 @@ impl Judge<'_> {
         let Difference { collection, key, field, .. } = difference;
         self.late_requests().any(|call| match &call.access {
             Some(access) if collection.kind == CollectionKind::Table => {
-                is_table(collection, &access.store, &access.collection)
+                collection.is_table(&access.store, &access.collection)
                     && (assigns(access, field) || key.is_none() || field == PRESENCE)
             }
             _ => call.peer.as_ref().is_some_and(|peer| peer.role == collection.role),
@@ -596,7 +561,7 @@ impl Judge<'_> {
         let mut columns = BTreeSet::new();
         for write in self.rivals.jobs.usual.row_writes_of(&claims) {
             for table in
-                end.collections.keys().filter(|one| is_table(one, &write.store, &write.table))
+                end.collections.keys().filter(|one| one.is_table(&write.store, &write.table))
             {
                 columns.extend(
                     write
@@ -638,14 +603,14 @@ impl Judge<'_> {
     }
 
     fn versions(&self, change: &LateChange) -> Option<Versions> {
-        let end = &self.scenes.end;
-        if change.is_of_key() {
-            let fields = change.fields().into_iter().map(String::from).collect();
-            return KeyVersions::named(end, &change.collection.role, None, &change.key, fields)
-                .map(Versions::Key);
+        let (end, logged) = (&self.scenes.end, change.logged.as_ref()?);
+        let fields = change.fields().into_iter();
+        if let ItemId::Row(_) = logged.item {
+            let columns = fields.map(|field| outer_field(field).to_owned()).collect();
+            return RowVersions::around(end, logged, columns).map(Versions::Row);
         }
-        let columns = change.fields().into_iter().map(|field| outer_field(field).to_owned());
-        RowVersions::around(end, change.logged.as_ref()?, columns.collect()).map(Versions::Row)
+        let fields = fields.map(String::from).collect();
+        RecordVersions::of_item(end, &logged.store, &logged.item, fields).map(Versions::Record)
     }
 
     fn of_change(&self, breach: StaleBreach, change: &LateChange) -> StaleEffect {
@@ -664,12 +629,6 @@ impl Judge<'_> {
             ..self.effect(breach, change.call.root)
         }
     }
-}
-
-fn is_table(collection: &Collection, role: &str, table: &str) -> bool {
-    collection.kind == CollectionKind::Table
-        && *collection.role == *role
-        && (names_table(&collection.name, table) || names_table(table, &collection.name))
 }
 
 fn joined(values: &[Value]) -> Option<String> {

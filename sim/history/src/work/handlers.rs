@@ -48,30 +48,52 @@ pub(crate) fn acts(
             acts.push(act(&write.writer, write.thread, write.at_ns, site, Some(index)));
         }
     }
-    let mut received = BTreeMap::<&str, Vec<(usize, [u64; 2])>>::new();
+    let mut received = BTreeMap::<&str, Vec<usize>>::new();
     for index in in_order(&acts) {
         let Act { host, thread, at_ns, handlers, .. } = &mut acts[index];
         if let Some(requests) = received.get_mut(&*host.name) {
-            requests.retain(|(_, [_, until_ns])| *at_ns <= *until_ns);
-            let open = requests.iter().filter(|(request, [from_ns, _])| {
-                let is_answered = operations[*request].answered_ns.is_some();
-                *from_ns <= *at_ns && (is_answered || !has_stopped(&host.name, [*from_ns, *at_ns]))
+            requests.retain(|request| {
+                handling_span_ns(&operations[*request]).is_some_and(|[_, until]| *at_ns <= until)
             });
-            *handlers = open.map(|(request, _)| *request).collect();
-            let is_own = |request: &usize| operations[*request].responder == *thread;
-            if thread.is_some() && handlers.iter().any(is_own) {
-                handlers.retain(is_own);
-            }
+            let has_stopped = |span_ns| has_stopped(&host.name, span_ns);
+            *handlers = open_requests(operations, requests, *thread, *at_ns, has_stopped);
         }
         if let Some(call) = operations.get(index)
-            && call.kind == Kind::Call
-            && let Some((peer, from_ns)) = call.peer_name().zip(call.delivery.arrived_ns)
+            && let Some((peer, _)) = call.peer_name().zip(handling_span_ns(call))
         {
-            let until_ns = call.answered_ns.unwrap_or(from_ns + UNANSWERED_NS);
-            received.entry(peer).or_default().push((index, [from_ns, until_ns]));
+            received.entry(peer).or_default().push(index);
         }
     }
     acts
+}
+
+/// The time from the arrival of a request until its answer. `None` if it is no request, or has not arrived.
+pub(crate) fn handling_span_ns(call: &Operation) -> Option<[u64; 2]> {
+    let from_ns = call.delivery.arrived_ns.filter(|_| call.kind == Kind::Call)?;
+    Some([from_ns, call.answered_ns.unwrap_or(from_ns + UNANSWERED_NS)])
+}
+
+/// Those of a host's `requests` that it is handling at a time. If a thread answers some of them, only those.
+pub(crate) fn open_requests(
+    operations: &[Operation],
+    requests: &[usize],
+    thread: Option<u64>,
+    at_ns: u64,
+    has_stopped: impl Fn([u64; 2]) -> bool,
+) -> Vec<usize> {
+    let is_open = |request: &usize| {
+        let call = &operations[*request];
+        handling_span_ns(call).is_some_and(|[from_ns, until_ns]| {
+            (from_ns..=until_ns).contains(&at_ns)
+                && (call.answered_ns.is_some() || !has_stopped([from_ns, at_ns]))
+        })
+    };
+    let mut open: Vec<_> = requests.iter().copied().filter(is_open).collect();
+    let is_own = |request: &usize| operations[*request].responder == thread;
+    if thread.is_some() && open.iter().any(is_own) {
+        open.retain(is_own);
+    }
+    open
 }
 
 /// The indices of the acts, by their times.

@@ -71,8 +71,9 @@ impl<'a> TableIndex<'a> {
     pub(super) fn changed(&self, changes: &[Arc<StoreChange>]) -> BTreeSet<RowId> {
         let row = |change: &Arc<StoreChange>| {
             let keys = self.table.columns.iter().filter(|column| column.is_key);
-            let key: Row =
-                keys.map(|column| change.key.get(&column.name).cloned()).collect::<Option<_>>()?;
+            let key: Row = keys
+                .map(|column| change.item.primary_key().get(&column.name).cloned())
+                .collect::<Option<_>>()?;
             (!key.is_empty()).then_some(RowId { table: self.index, key })
         };
         changes.iter().filter_map(row).collect()

@@ -12,6 +12,8 @@ pub struct DiskFiles<'a> {
     pub(crate) writers: &'a BTreeSet<(Inode, u64)>,
     /// A file that the disk has just taken over from the real machine, with the content that it had before the run.
     pub adopted: Option<&'a [u8]>,
+    /// Whether the host has stopped since taps last saw the disk, which may have undone some changes.
+    pub may_have_lost: bool,
 }
 
 impl<'a> DiskFiles<'a> {
@@ -36,6 +38,26 @@ impl<'a> DiskFiles<'a> {
             }
         }
         paths
+    }
+
+    /// Calls `visit` with the path of each file, its content and the number of its last change on this disk.
+    pub fn for_each_file(&self, mut visit: impl FnMut(&[u8], &'a [u8], u64)) {
+        let mut pending = vec![(ROOT, Vec::new())];
+        while let Some((inode, mut path)) = pending.pop() {
+            let Kind::Directory(directory) = &self.files.node(inode).kind else { continue };
+            path.push(b'/');
+            let parent_length = path.len();
+            for (name, entry) in &directory.entries {
+                path.truncate(parent_length);
+                path.extend_from_slice(name);
+                let node = self.files.node(*entry);
+                match &node.kind {
+                    Kind::File(file) => visit(&path, file.bytes(), node.touched.sequence),
+                    Kind::Directory(_) => pending.push((*entry, path.clone())),
+                    Kind::Link(_) | Kind::Socket => {}
+                }
+            }
+        }
     }
 
     /// The threads of a program that have written to a file since taps last saw the disk.

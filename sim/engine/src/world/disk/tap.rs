@@ -17,7 +17,12 @@ impl World {
     pub fn read_disk<T>(&self, host: &str, read: impl FnOnce(&DiskFiles<'_>) -> T) -> T {
         let core = self.core.borrow();
         let disk = &core.hosts[core.host_of(host)].disk;
-        read(&DiskFiles { files: &disk.files, writers: &disk.writers, adopted: None })
+        read(&DiskFiles {
+            files: &disk.files,
+            writers: &disk.writers,
+            adopted: None,
+            may_have_lost: false,
+        })
     }
 }
 
@@ -26,7 +31,8 @@ impl Core {
         let host = &self.hosts[host];
         let (files, writers) = (&host.disk.files, &host.disk.writers);
         for tap in &mut self.observers.taps.disks {
-            tap(&host.name, self.now_ns, &DiskFiles { files, writers, adopted: Some(path) });
+            let disk = DiskFiles { files, writers, adopted: Some(path), may_have_lost: false };
+            tap(&host.name, self.now_ns, &disk);
         }
     }
 
@@ -36,9 +42,11 @@ impl Core {
         // A dead process may have written on, and that is undone later.
         if host.disk.reported_changes != Some(change_count) && host.disk.at_death.is_none() {
             host.disk.reported_changes = Some(change_count);
+            let may_have_lost = std::mem::take(&mut host.disk.has_unreported_loss);
             let writers = &std::mem::take(&mut host.disk.writers);
             for tap in &mut self.observers.taps.disks {
-                let disk = DiskFiles { files: &host.disk.files, writers, adopted: None };
+                let disk =
+                    DiskFiles { files: &host.disk.files, writers, adopted: None, may_have_lost };
                 tap(&host.name, self.now_ns, &disk);
             }
         }

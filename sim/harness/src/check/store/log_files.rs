@@ -22,7 +22,7 @@ type AppendsByPath = BTreeMap<Vec<u8>, Appends>;
 
 /// The files of each host.
 #[derive(Clone, Default)]
-pub(crate) struct LogFiles(Rc<RefCell<BTreeMap<String, AppendsByPath>>>);
+pub(super) struct LogFiles(Rc<RefCell<BTreeMap<String, AppendsByPath>>>);
 
 impl LogFiles {
     pub(super) fn watch(&self, world: &mut World, owners: Vec<Database>, kind: LogKind) {
@@ -55,13 +55,13 @@ impl LogFiles {
         self.0.borrow().get(host).is_some_and(|files| !files.is_empty())
     }
 
-    /// Those of a host, in the order of their names.
-    pub(super) fn read(&self, world: &World, host: &str) -> Vec<AppendedFile> {
+    /// Those of a host, by their paths.
+    pub(super) fn read(&self, world: &World, host: &str) -> BTreeMap<Vec<u8>, AppendedFile> {
         let all = self.0.borrow();
         let files = all.get(host).into_iter().flatten().filter_map(|(path, appends)| {
             let bytes =
                 world.read_disk(host, |disk| disk.read(path).map(Bytes::copy_from_slice))?;
-            Some(AppendedFile { bytes, appends: appends.clone() })
+            Some((path.clone(), AppendedFile { bytes, appends: appends.clone() }))
         });
         files.collect()
     }

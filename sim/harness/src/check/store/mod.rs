@@ -7,6 +7,7 @@ mod http;
 mod log_files;
 mod mysql;
 mod password;
+mod plain_files;
 mod postgres;
 mod query;
 mod records;
@@ -29,8 +30,7 @@ use crate::database::{Database, Engine};
 use crate::stand_in::facts::{Fact, Facts, ServerState};
 use crate::wire::site_role;
 use crate::world::World;
-pub(crate) use log_files::LogFiles;
-pub(crate) use records::Records;
+pub(crate) use records::{RecordLogs, Records};
 pub(crate) use server::Reader;
 
 /// Reads one kind of store, on every host of a run that has it. A server needs only [`Store::tables`].

@@ -8,12 +8,14 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use holdover_history::changes::KeyLog;
+use holdover_history::changes::{FileLog, KeyLog, SelectRecords};
 use holdover_history::state::read_back::Read;
 use holdover_history::state::{FilePath, RECORDS_MAX, Record, Source};
 use holdover_history::{Host, HostKind, stored_text};
 
-use super::{LogFiles, Unread, http, redis, server};
+use super::log_files::LogFiles;
+use super::plain_files::PlainFiles;
+use super::{Unread, http, redis, server};
 use crate::database::{Database, Engine};
 use crate::wire::{ROW_READER, site_role};
 use crate::world::{RunEnd, World};
@@ -24,10 +26,67 @@ pub(crate) struct Records {
     pub(crate) all: Vec<Record>,
     /// Each role whose keys or files could not be read, with the reason.
     pub(crate) unread: Vec<(Source, Arc<str>, String)>,
+    /// Each role whose keys or files have no log, with the reason.
+    pub(crate) unlogged: Vec<(Arc<str>, &'static str)>,
+    pub(crate) key_logs: Vec<Arc<KeyLog>>,
+    pub(crate) file_logs: Vec<Arc<FileLog>>,
     /// The Redis servers whose primary is read instead.
     pub(crate) replicas: Vec<String>,
     /// Each of the others, with its settings and the places of its keys in `all`.
     servers: Vec<(Database, String, Range<usize>)>,
+}
+
+/// Follows the changes of keys and files.
+#[derive(Default)]
+pub(crate) struct RecordLogs {
+    keys: LogFiles,
+    files: PlainFiles,
+}
+
+impl RecordLogs {
+    pub(crate) fn watch(&self, world: &mut World, stores: &[Database]) {
+        let [servers, disks] = [Engine::Redis, Engine::Files].map(|engine| -> Vec<_> {
+            stores
+                .iter()
+                .filter(|store| store.engine == engine && store.is_read())
+                .cloned()
+                .collect()
+        });
+        if !servers.is_empty() {
+            self.keys.watch(world, servers, redis::LOG);
+        }
+        if !disks.is_empty() {
+            self.files.watch(world, disks);
+        }
+    }
+
+    /// Asks the Redis servers without a log to start one, from a new host. That changes what they do if their disk fails.
+    pub(crate) fn start_key_logs(&self, world: &mut World, stores: &[Database]) {
+        let mut servers = hosts(world, stores, Engine::Redis);
+        servers.retain(|(_, host)| !self.keys.exist(host));
+        if servers.is_empty() {
+            return;
+        }
+        world.built_in_host(&format!("{ROW_READER}{}", world.hosts().len()), move || {
+            let servers = servers.clone();
+            async move {
+                for (database, host) in &servers {
+                    // A server that refuses is judged without a log.
+                    let _ = redis::start_log(database, host).await;
+                }
+                std::future::pending::<()>().await;
+            }
+        });
+    }
+}
+
+fn server_named(host: &str) -> Host {
+    Host { name: host.into(), role: site_role(host).into(), kind: HostKind::Server }
+}
+
+fn selection_of(store: &Database) -> SelectRecords {
+    let store = store.clone();
+    Arc::new(move |records| drop(store.select_records(records)))
 }
 
 /// The hosts that have a store of one kind, each after its settings.
@@ -116,42 +175,49 @@ impl Records {
         records
     }
 
-    /// Starts to follow the logs of the Redis servers.
-    pub(crate) fn watch(world: &mut World, stores: &[Database], logs: &LogFiles) {
-        let mut owners = stores.to_vec();
-        owners.retain(|store| store.engine == Engine::Redis && store.is_read());
-        if !owners.is_empty() {
-            logs.watch(world, owners, redis::LOG);
+    /// Adds the logs of the Redis servers. The settings must not yet have been applied to the keys.
+    pub(crate) fn add_key_logs(&mut self, world: &World, logs: &RecordLogs) {
+        for (database, host, keys) in &self.servers {
+            let files = logs.keys.read(world, host);
+            if files.is_empty() {
+                if !keys.is_empty() {
+                    self.unlogged.push((site_role(host).into(), redis::NO_LOG));
+                }
+                continue;
+            }
+            let [base, file] = [redis::BASE, redis::INCREMENT].map(|end| {
+                let own = files.iter().find(|(path, _)| path.ends_with(end));
+                own.map_or_default(|(_, file)| file.clone())
+            });
+            self.key_logs.push(Arc::new(KeyLog {
+                server: server_named(host),
+                base: base.bytes,
+                file,
+                keys: self.all[keys.clone()].to_vec(),
+                select: selection_of(database),
+            }));
         }
     }
 
-    /// Those logs, as far as they exist. The settings must not yet have been applied to the keys.
-    pub(crate) fn key_logs(&self, world: &World, logs: &LogFiles) -> Vec<Arc<KeyLog>> {
-        let log = |(database, host, keys): &(Database, String, Range<usize>)| {
-            let [file] = logs.read(world, host).try_into().ok()?;
-            let (name, role) = (host.as_str().into(), site_role(host).into());
-            let database = database.clone();
-            Some(Arc::new(KeyLog {
-                server: Host { name, role, kind: HostKind::Server },
-                file,
-                keys: self.all[keys.clone()].to_vec(),
-                select: Arc::new(move |keys| drop(database.select_records(keys))),
-            }))
-        };
-        self.servers.iter().filter_map(log).collect()
-    }
-
-    /// Adds the files, apart from those of the `store_roles`, which have a database's own format.
+    /// Adds the files and their logs, apart from those of the `store_roles`, which have a database's own format.
     pub(crate) fn add_files(
         &mut self,
         world: &World,
         stores: &[Database],
         store_roles: &BTreeSet<&str>,
+        logs: &RecordLogs,
     ) {
         for (store, host) in hosts(world, stores, Engine::Files) {
             let role = Arc::from(site_role(&host));
             if store_roles.contains(&*role) {
                 continue;
+            }
+            if let Some(edits) = logs.files.edits(&host) {
+                let (project, select) = (store.project.clone(), selection_of(&store));
+                let log = FileLog { host: server_named(&host), edits, project, select };
+                self.file_logs.push(log.into());
+            } else {
+                self.unlogged.push((Arc::clone(&role), "it writes too much to its files"));
             }
             world.read_disk(&host, |disk| {
                 let mut paths = disk.starting_with(b"");

@@ -1,4 +1,4 @@
-//! Reads every key of a Redis server, with three round trips for each of its databases.
+//! Reads every key of a Redis server, with three round trips for each of its databases, and finds or starts its log.
 
 use std::sync::Arc;
 
@@ -15,13 +15,27 @@ use super::query::malformed;
 use crate::database::Database;
 use crate::wire::site_role;
 
-/// After a rewrite, the file has another number, and lacks what came before.
+/// The two parts of the log: the commands that make the keys from before its start, and all later ones. After a rewrite,
+/// they have another number, and lack the times of what came before.
+pub(super) const BASE: &[u8] = b".1.base.aof";
+pub(super) const INCREMENT: &[u8] = b".1.incr.aof";
+
 pub(super) const LOG: LogKind =
-    LogKind { magic: b"*", has_name: |path| path.ends_with(b".1.incr.aof") };
+    LogKind { magic: b"*", has_name: |path| path.ends_with(BASE) || path.ends_with(INCREMENT) };
+
+pub(super) const NO_LOG: &str = "it keeps no append-only file, or has rewritten it";
 
 const CHUNK_BYTES: usize = 1 << 16;
 
-pub(super) async fn records(database: &Database, host: &str) -> Result<Vec<Record>, Unread> {
+/// Turns on a server's append-only file until its next start, at which it ignores that file.
+pub(super) async fn start_log(database: &Database, host: &str) -> Result<(), Unread> {
+    let mut session = log_in(database, host).await?;
+    session.ask(&["CONFIG", "SET", "aof-use-rdb-preamble", "no"]).await?;
+    session.ask(&["CONFIG", "SET", "appendonly", "yes"]).await.map(drop)
+}
+
+/// A session with a primary.
+async fn log_in(database: &Database, host: &str) -> Result<Session, Unread> {
     let stream = TcpStream::connect(format!("{host}:{}", database.port)).await?;
     let mut session = Session { stream, parser: Parser::new(), role: site_role(host).into() };
     let login = &database.login;
@@ -37,6 +51,11 @@ pub(super) async fn records(database: &Database, host: &str) -> Result<Vec<Recor
     if session.info("replication").await?.contains("role:slave") {
         return Err(Unread::Replica);
     }
+    Ok(session)
+}
+
+pub(super) async fn records(database: &Database, host: &str) -> Result<Vec<Record>, Unread> {
+    let mut session = log_in(database, host).await?;
     let mut records = Vec::new();
     for (index, count) in session.info("keyspace").await?.lines().filter_map(key_count) {
         if records.len() + count > RECORDS_MAX {

@@ -1,11 +1,12 @@
-//! The versions of a row or key that ends wrong, each with its writer, and without credentials.
+//! The versions of a row, key, file or object that ends wrong, each with its writer, and without credentials.
 
 use std::sync::Arc;
 
 use holdover_events::text::one_line;
 use holdover_history::changes::{
-    Author, KeyChange, KeyVersions, RowVersions, StoreChange, Values, Versions,
+    ItemId, RecordVersions, RowVersions, StoreChange, Version, Versions, version_of_row,
 };
+use holdover_history::state::PRESENCE;
 
 use super::credential;
 use super::row_table::{MASKED, shown_value};
@@ -17,7 +18,7 @@ use crate::wire::Request;
 const VERSIONS_MAX: usize = 6;
 const COLUMNS_MAX: usize = 3;
 
-/// The lines for one row or key.
+/// The lines for one item.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct VersionLines {
     /// Such as ``the row `7` of `orders` ``.
@@ -35,7 +36,7 @@ pub(crate) struct VersionLine {
 pub(crate) fn lines(versions: &Versions, secrets: &Secrets) -> VersionLines {
     match versions {
         Versions::Row(versions) => RowWording { versions, secrets }.lines(),
-        Versions::Key(versions) => KeyWording::new(versions, secrets).lines(),
+        Versions::Record(versions) => RecordWording::new(versions, secrets).lines(),
     }
 }
 
@@ -55,11 +56,17 @@ fn shown_lines<T>(changes: &[T], line: impl Fn(&T) -> VersionLine) -> Vec<Versio
     lines
 }
 
-fn line(at_ns: u64, by: Option<&Author>, deed: &str, secrets: &Secrets) -> VersionLine {
-    let writer = match by {
-        Some(by) => one_line(&secrets.mask(&format!("{}'s `{}`", by.host.name, by.label))),
+fn line(change: &StoreChange, deed: &str, secrets: &Secrets) -> VersionLine {
+    let (at_ns, by) = (change.at_ns, change.by.as_ref());
+    let is_file = matches!(change.item, ItemId::File { .. });
+    let writer = match by.map(|by| (&by.host.name, &by.label)) {
+        Some((host, Some(label))) if is_file => format!("{host}, handling `{label}`,"),
+        Some((host, Some(label))) => format!("{host}'s `{label}`"),
+        Some((host, None)) => host.to_string(),
+        None if is_file => "a crash".into(),
         None => "the server".into(),
     };
+    let writer = one_line(&secrets.mask(&writer));
     let millis = at_ns / 1_000_000;
     VersionLine {
         text: format!("at {}.{:03} s, {writer} {deed}", millis / 1_000, millis % 1_000),
@@ -73,31 +80,43 @@ fn listed(parts: impl Iterator<Item = String>, count: usize) -> String {
     parts.take(COLUMNS_MAX).chain(more).collect::<Vec<_>>().join(", ")
 }
 
-struct KeyWording<'a> {
-    versions: &'a KeyVersions,
+struct RecordWording<'a> {
+    versions: &'a RecordVersions,
     secrets: &'a Secrets,
+    /// Such as `key`.
+    kind: &'static str,
+    name: &'a str,
+    /// Its name without ids.
+    pattern: &'a str,
     /// Whether a value is the name of a credential, as in a list of settings.
     names_credential: bool,
 }
 
-impl<'a> KeyWording<'a> {
-    fn new(versions: &'a KeyVersions, secrets: &'a Secrets) -> Self {
+impl<'a> RecordWording<'a> {
+    fn new(versions: &'a RecordVersions, secrets: &'a Secrets) -> Self {
+        let StoreChange { item, collection: pattern, .. } = &versions.changes[0];
+        let (kind, name) = match item {
+            ItemId::Key { name, .. } => ("key", &**name),
+            ItemId::File { path } => ("file", &**path),
+            ItemId::Object { path } => ("object", &**path),
+            ItemId::Row(_) | ItemId::Effect { .. } => ("item", &**pattern),
+        };
         let names_credential = versions.names_credential
-            || versions.leaves().any(|leaf| announces_credential(&leaf.value));
-        Self { versions, secrets, names_credential }
+            || versions.values().any(|(_, value)| announces_credential(value));
+        Self { versions, secrets, kind, name, pattern, names_credential }
     }
 
     fn lines(&self) -> VersionLines {
-        let KeyVersions { name, pattern, changes, .. } = self.versions;
-        let line =
-            |one: &KeyChange| line(one.at_ns, one.by.as_ref(), &self.deed(one), self.secrets);
+        let name = shown_record(self.name, self.pattern, self.secrets);
         VersionLines {
-            subject: format!("the key `{}`", shown_record(name, pattern, self.secrets)),
-            lines: shown_lines(changes, line),
+            subject: format!("the {} `{name}`", self.kind),
+            lines: shown_lines(&self.versions.changes, |one| {
+                line(one, &self.deed(one), self.secrets)
+            }),
         }
     }
 
-    fn deed(&self, change: &KeyChange) -> String {
+    fn deed(&self, change: &StoreChange) -> String {
         match (&change.after, change.is_expiry, &change.by) {
             (None, true, Some(_)) => return "made it expire".into(),
             (None, true, None) => return "let it expire".into(),
@@ -107,9 +126,11 @@ impl<'a> KeyWording<'a> {
         let is_new = change.before.is_none();
         let mut parts = Vec::new();
         let mut differences = change.differences();
-        differences.retain(|path, _| self.versions.differing_fields.iter().any(|own| own == path));
+        differences.retain(|path, _| {
+            *path != PRESENCE && self.versions.differing_fields.iter().any(|own| own == path)
+        });
         for (path, [lost, gained]) in differences {
-            let field = shown_field(&self.versions.pattern, path, self.secrets);
+            let field = shown_field(self.pattern, path, self.secrets);
             if let ([old], [new]) = (&lost[..], &gained[..]) {
                 parts.push(("set", field, path, Some(*old), *new));
                 continue;
@@ -122,6 +143,7 @@ impl<'a> KeyWording<'a> {
             let text = match old {
                 Some(old) => format!("{field} from {} to {value}", self.value(path, old)),
                 None if *path == "[]" => format!("the member {value}"),
+                None if *path == "lines[]" => format!("the line {value}"),
                 None => format!("{field} = {value}"),
             };
             if is_new { text } else { format!("{verb} {text}") }
@@ -137,10 +159,10 @@ impl<'a> KeyWording<'a> {
 
     /// A field that is a credential in one version is masked in all.
     fn value(&self, path: &str, value: &str) -> String {
-        let mut own = self.versions.leaves().filter(|leaf| leaf.path == path);
-        let name = &self.versions.name;
-        if own.any(|leaf| credential::is_in_record(name, path, &leaf.value, self.names_credential))
-        {
+        let is_credential = |(field, value): (&str, &str)| {
+            field == path && credential::is_in_record(self.name, path, value, self.names_credential)
+        };
+        if self.versions.values().any(is_credential) {
             MASKED.into()
         } else {
             shown_value("", Some(value), self.secrets)
@@ -157,21 +179,19 @@ impl RowWording<'_> {
     fn lines(&self) -> VersionLines {
         let RowVersions { table, changes, .. } = self.versions;
         let last = &changes[changes.len() - 1];
-        let row = last.after.as_ref().or(last.before.as_ref()).unwrap_or(&last.key);
-        let key: Vec<_> = last.key.keys().map(|column| self.value(row, column)).collect();
+        let row = version_of_row(last.item.primary_key().clone());
+        let key: Vec<_> = row.keys().map(|column| self.value(&row, column)).collect();
         let table = one_line(&self.secrets.mask(table));
         VersionLines {
             subject: format!("the row `{}` of `{table}`", key.join(", ")),
-            lines: shown_lines(changes, |one| {
-                line(one.at_ns, one.by.as_ref(), &self.deed(one), self.secrets)
-            }),
+            lines: shown_lines(changes, |one| line(one, &self.deed(one), self.secrets)),
         }
     }
 
     fn deed(&self, change: &StoreChange) -> String {
         match (&change.before, &change.after) {
             (Some(before), Some(after)) => {
-                let updated: Vec<_> = change.updated_columns().collect();
+                let updated: Vec<_> = change.updated_fields().collect();
                 let cells = self.cells(
                     |column| updated.contains(&column),
                     |column| {
@@ -191,8 +211,8 @@ impl RowWording<'_> {
             }
             (None, Some(after)) => {
                 let has_value = |column: &String| {
-                    !change.key.contains_key(column)
-                        && after.get(column).is_some_and(Option::is_some)
+                    !change.item.primary_key().contains_key(column)
+                        && after.get(column).is_some_and(|values| !values.is_empty())
                 };
                 let cells =
                     self.cells(has_value, |column| format!("= {}", self.value(after, column)));
@@ -218,11 +238,11 @@ impl RowWording<'_> {
     }
 
     /// A cell that is a credential in one version is masked in all.
-    fn value(&self, row: &Values, column: &str) -> String {
-        let value = row.get(column).and_then(Option::as_deref);
+    fn value(&self, row: &Version, column: &str) -> String {
+        let value = row.get(column).and_then(|values| values.first()).map(String::as_str);
         let changes = self.versions.changes.iter();
         let mut rows = changes.flat_map(|change| change.before.iter().chain(&change.after));
-        let is_credential = |row: &Values| {
+        let is_credential = |row: &Version| {
             credential::is_in_field(&self.versions.table, &self.versions.fields(row), column)
         };
         if value.is_some() && rows.any(is_credential) {

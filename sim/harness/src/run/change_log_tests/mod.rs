@@ -1,7 +1,8 @@
-//! The log of changes against real servers, under random writes and crashes.
+//! The log of changes against real servers and the simulated disk, under random writes and crashes.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
+mod files;
 mod mariadb;
 mod postgres;
 mod redis;
@@ -10,7 +11,7 @@ use std::io;
 use std::time::Duration;
 
 use holdover_history::History;
-use holdover_history::changes::Values;
+use holdover_history::changes::{Version, version_of_row};
 use holdover_history::rows::Tables;
 use memchr::memmem;
 
@@ -122,12 +123,15 @@ fn read_tables(execution: &mut Execution<'_>) -> Tables {
     reading.tables.unwrap()
 }
 
-fn rows(tables: &Tables) -> Vec<(String, Values)> {
+fn rows(tables: &Tables) -> Vec<(String, Version)> {
     let mut rows = Vec::new();
     for table in tables {
         let names = || table.columns.iter().map(|column| column.name.clone());
         rows.extend(
-            table.rows.iter().map(|row| (table.path.clone(), names().zip(row.clone()).collect())),
+            table
+                .rows
+                .iter()
+                .map(|row| (table.path.clone(), version_of_row(names().zip(row.clone())))),
         );
     }
     rows.sort();
@@ -167,7 +171,7 @@ fn check_rows(seed: Seed, system: &AnySystem) {
         let call = change.by.as_ref().and_then(|by| by.call);
         let statement = &history.operations[call.unwrap_or_else(|| panic!("{seed:?}: {change:?}"))];
         if let Some(new) = &change.after {
-            let mark = new["mark"].as_ref().unwrap();
+            let mark = &new["mark"][0];
             let is_author = memmem::find(&statement.sent.concat(), mark.as_bytes()).is_some();
             assert!(
                 is_author,

@@ -130,7 +130,7 @@ fn the_log_leads_to_the_last_keys_and_names_each_author() {
                 continue;
             };
             change_count += changes.len();
-            for change in changes.iter().filter(|change| change.name.starts_with("own:")) {
+            for change in changes.iter().filter(|change| change.collection.starts_with("own:")) {
                 let gained = change.differences().into_values().flat_map(|[_, gained]| gained);
                 for mark in gained.filter(|value| value.contains('<')) {
                     let is_author = memmem::find(&call.sent.concat(), mark.as_bytes()).is_some();

@@ -23,7 +23,7 @@ use super::routine::Routine;
 use super::triage::Triage;
 use super::{Finding, INSPECTOR, Run, STEPS_MAX, references, settle_time};
 use crate::check::settings::Settings;
-use crate::check::store::{Databases, LogFiles};
+use crate::check::store::{Databases, RecordLogs};
 use crate::database::Database;
 use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
@@ -172,7 +172,7 @@ impl<'a> Execution<'a> {
             stand_ins,
             databases: Databases::new(databases),
             record_stores,
-            key_logs: LogFiles::default(),
+            record_logs: RecordLogs::default(),
             read_back: repeated.read_back,
             retried_clients: repeated.retried_clients,
         };

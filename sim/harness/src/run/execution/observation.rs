@@ -82,9 +82,7 @@ impl<'a> Execution<'a> {
         self.advance(start)?;
         self.advance(|world| reader.wait(world))?;
         let reading = databases.finish_reading(&reader, &self.world);
-        if !settings.retried_clients.is_empty() || settings.has_state() {
-            self.latest_tables.clone_from(&reading.tables);
-        }
+        self.latest_tables.clone_from(&reading.tables);
         Ok(reading)
     }
 

@@ -113,8 +113,13 @@ impl Execution<'_> {
         self.has_read_back |= records.all.iter().any(|record| !record.origins.is_empty());
         let to_stores = history.operations.iter().filter(|call| call.delivery.store.is_some());
         let store_roles = to_stores.filter_map(|call| Some(&*call.peer.as_ref()?.role)).collect();
-        records.add_files(&self.world, &settings.record_stores, &store_roles);
-        let key_logs = records.key_logs(&self.world, &settings.key_logs);
+        records.add_files(
+            &self.world,
+            &settings.record_stores,
+            &store_roles,
+            &settings.record_logs,
+        );
+        records.add_key_logs(&self.world, &settings.record_logs);
         let mut used_entries = BTreeSet::new();
         for store in self.system.stores(&self.plan.work) {
             used_entries.extend(store.select_records(&mut records.all));
@@ -123,8 +128,13 @@ impl Execution<'_> {
         let mut state = State::new(records.all, now_s, &replicas(&self.world.hosts()));
         state.has_redis = settings.record_stores.iter().any(Database::is_server);
         state.redis_replicas = records.replicas;
-        state.key_logs = key_logs;
+        state.key_logs = records.key_logs;
+        state.file_logs = records.file_logs;
         let mut facts = Facts::new();
+        for (role, reason) in records.unlogged {
+            let fact = Fact::UnreadChanges { reason: reason.into() };
+            facts.insert((role.to_string(), String::new(), fact));
+        }
         for (source, role, reason) in records.unread {
             facts.insert((role.to_string(), String::new(), Fact::UnreadRecords { source, reason }));
             state.unread.insert((source, role));

@@ -73,55 +73,23 @@ impl Course<'_> {
         execution: &mut Execution<'_>,
         end_ns: u64,
     ) -> Reading<Arc<History>> {
-        self.repeat(execution, end_ns, end_ns)?;
-        read(execution, &Model::default())
-    }
-
-    /// Stops the worker at `stop_ns`, and reads the keys at `end_ns`. The run has the calls during that read too.
-    pub(super) fn read_keys(
-        &self,
-        execution: &mut Execution<'_>,
-        stop_ns: u64,
-        end_ns: u64,
-    ) -> Reading<Arc<History>> {
-        self.repeat(execution, stop_ns, end_ns)?;
-        let mut history = execution.history();
-        let state = execution.read_state(&history, &Model::default()).map(|reading| reading.state);
-        if !state.as_ref().is_some_and(has_all_keys) {
-            return Ok(Err(NotJudged::UnreadState));
-        }
-        history.operations = execution.history().operations;
-        history.state = state;
-        history.read_ns = Some(execution.now_ns());
-        Ok(Ok(history.into()))
-    }
-
-    /// Repeats [`perform`](Self::perform) up to `end_ns`, but the worker stands still from `stop_ns` on.
-    fn repeat(
-        &self,
-        execution: &mut Execution<'_>,
-        stop_ns: u64,
-        end_ns: u64,
-    ) -> Result<(), Finding> {
         let _ = self.until_resumption(execution)?;
         let resumed_ns = execution.now_ns();
-        let mut release_ns = Some(resumed_ns + self.rehearsal.succession.hold_ns);
-        let mut advance = |execution: &mut Execution<'_>, to_ns: u64| {
-            if let Some(at_ns) = release_ns.take_if(|at_ns| *at_ns < to_ns) {
-                execution.wait_until(at_ns)?;
+        if end_ns > resumed_ns {
+            self.resume(execution);
+            let release_ns = resumed_ns + self.rehearsal.succession.hold_ns;
+            if release_ns < end_ns {
+                execution.wait_until(release_ns)?;
                 let _ = read(execution, &Model::default())?;
                 self.release(execution);
             }
-            execution.wait_until(to_ns)
-        };
-        if stop_ns > resumed_ns {
-            self.resume(execution);
-            advance(execution, stop_ns)?;
+            execution.wait_until(end_ns)?;
             let host = self.rehearsal.stall[0].fault.hosts()[0].to_owned();
             let fault = Fault::Freeze { host, for_us: HELD_US };
             plan(execution, PlannedFault { trigger: Trigger::At { at_us: 0 }, fault });
         }
-        advance(execution, end_ns)
+        execution.wait_until(end_ns)?;
+        read(execution, &Model::default())
     }
 
     /// Returns the state just before the worker resumes.
@@ -172,13 +140,22 @@ fn plan(execution: &mut Execution<'_>, planned: PlannedFault) {
 
 pub(super) fn follow(execution: &mut Execution<'_>, interlude: Interlude) -> Result<(), Finding> {
     match interlude {
-        Interlude::Skip(skip) => execution.skip(skip),
+        Interlude::Skip(skip) => execution.skip(skip)?,
         Interlude::ClientsStop { at_ns } => {
             execution.wait_until(at_ns)?;
             execution.stop_clients();
-            Ok(())
+        }
+        Interlude::KeyLogsStart { at_ns } => {
+            execution.wait_until(at_ns)?;
+            let Execution { settings, world, .. } = execution;
+            settings.record_logs.start_key_logs(world, &settings.record_stores);
+        }
+        Interlude::RowsAreRead { at_ns } => {
+            execution.wait_until(at_ns)?;
+            execution.read_rows_promptly()?;
         }
     }
+    Ok(())
 }
 
 /// Like [`read`], with the answers to the tests' reads. Those may fill a cache, so they come last.

@@ -183,12 +183,6 @@ impl takeover::Experiment for Experiment<'_> {
         self.references.experiment(|execution| course.perform_until(execution, end_ns))?.ok()?.ok()
     }
 
-    fn keys(&self, stop_ns: u64, end_ns: u64) -> Option<Arc<History>> {
-        let course = self.staging.course();
-        let conduct = |execution: &mut Execution<'_>| course.read_keys(execution, stop_ns, end_ns);
-        self.references.experiment(conduct)?.ok()?.ok()
-    }
-
     fn twin(&self) -> Option<Arc<History>> {
         let course = self.staging.course();
         let scenes =

@@ -237,6 +237,7 @@ impl Rehearser<'_> {
         let gap_ns = self.jobs.remaining_ns(self.stall).min(GAP_NS_MAX) + MARGIN_NS;
         let mut progress = Progress { execution, stop_ns, interludes: Vec::new() };
         progress.wait_until(stalled_ns)?;
+        progress.follow(Interlude::KeyLogsStart { at_ns: stalled_ns })?;
         let steps_max = progress.execution.world.steps() + STEPS_MAX;
         progress.execution.world.limit_steps(steps_max);
         if let Err(reason) = self.wait_for_successor(&mut progress, stalled_ns, gap_ns)? {
@@ -298,12 +299,20 @@ impl Rehearser<'_> {
         let deadline_ns = stalled_ns + self.patience_ns;
         let last_skip_ns = deadline_ns.saturating_sub(LAST_WAKE_NS);
         let mut look_ns = stalled_ns + LOOK_NS;
+        let needs_logs = self.jobs.needs_logs(self.stall);
+        let mut read_ns = stalled_ns;
         loop {
             progress.wait_until(look_ns.min(deadline_ns + gap_ns))?;
-            let history = self.history(progress.execution);
+            let mut history = self.history(progress.execution);
+            let activity_ns = self.jobs.last_activity_ns(&history);
+            if needs_logs && activity_ns > read_ns {
+                read_ns = progress.execution.now_ns();
+                progress.follow(Interlude::RowsAreRead { at_ns: read_ns })?;
+                history = self.history(progress.execution);
+            }
             let now_ns = progress.execution.now_ns();
             let waited_ns = now_ns - stalled_ns;
-            let is_busy = self.jobs.last_activity_ns(&history) + gap_ns > now_ns;
+            let is_busy = activity_ns + gap_ns > now_ns;
             if self.has_blocked_server(&history, stalled_ns) {
                 return Ok(Err(NotJudged::BlockedServer));
             }
@@ -342,10 +351,13 @@ impl Rehearser<'_> {
         step.delivery.store.is_none() && has_waited && later.all(|call| call.answered_ns.is_none())
     }
 
-    /// The tables of the fault-free run say which columns are keys.
+    /// Until its own rows are read, the tables of the fault-free run say which columns are keys.
     fn history(&self, execution: &Execution<'_>) -> History {
         let mut history = execution.history();
-        history.borrow_tables(self.usual);
+        match &execution.latest_tables {
+            Some(tables) => history.set_tables(tables.clone()),
+            None => history.borrow_tables(self.usual),
+        }
         history
     }
 

@@ -82,6 +82,13 @@ impl AnySystem {
         self.caches.is_process_spoiled.load(Ordering::Relaxed)
     }
 
+    /// Whether some hosts no longer run in the test's process at all, although the user has not asked for that.
+    pub(crate) fn is_only_isolated_unasked(&self) -> bool {
+        self.isolation == Isolation::None
+            && self.is_process_spoiled()
+            && self.caches.isolation_trial.get().is_some_and(|trial| !trial.passed.is_empty())
+    }
+
     pub(crate) fn note_spoiled_process(&self) {
         self.note_statics();
         self.caches.is_process_spoiled.store(true, Ordering::Relaxed);

@@ -14,7 +14,6 @@ use memchr::memmem;
 use super::command::Command;
 use crate::history::History;
 use crate::operation::{Kind, Operation};
-use crate::transaction::transactions;
 
 /// Each command in the file, with those that Redis replaces by it.
 const REPLACED: [(&str, &[&str]); 15] = [
@@ -75,14 +74,10 @@ pub(super) struct Authors<'a> {
 impl<'a> Authors<'a> {
     pub(super) fn new(run: &'a History, host: &str) -> Self {
         let operations = &run.operations;
-        let stops_ns = run.stops_ns.get(host).map_or(&[][..], Vec::as_slice);
-        let deliveries = operations.iter().map(|call| &call.delivery);
-        let all = transactions(deliveries.map(|one| (one.connection, one.is_uncommitted)));
         let batch = |calls: Vec<usize>| {
             let last = &operations[*calls.last()?];
             let is_own = last.kind == Kind::Call && last.peer_name() == Some(host);
             let arrived_ns = last.delivery.arrived_ns.filter(|_| is_own)?;
-            let next_stop = || stops_ns.iter().copied().find(|at_ns| *at_ns >= arrived_ns);
             let command = |call: usize| {
                 let operation = &operations[call];
                 let sent = Bytes::from(operation.is_write().then(|| operation.sent.concat())?);
@@ -93,11 +88,11 @@ impl<'a> Authors<'a> {
             (!calls.is_empty() && !last.delivery.is_uncommitted).then(|| Batch {
                 calls,
                 arrived_ns,
-                until_ns: last.answered_ns.or_else(next_stop).unwrap_or(u64::MAX),
+                until_ns: run.closed_ns(last).unwrap_or(u64::MAX),
                 is_answered: last.answered_ns.is_some(),
             })
         };
-        let mut later: Vec<_> = all.into_iter().filter_map(batch).collect();
+        let mut later: Vec<_> = run.transactions().into_iter().filter_map(batch).collect();
         later.sort_by_key(|batch| Reverse((batch.arrived_ns, batch.calls[0].0)));
         Self { operations, later, open: Vec::new(), doubtful: BTreeSet::new() }
     }

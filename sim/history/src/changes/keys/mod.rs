@@ -9,32 +9,19 @@ mod keyspace;
 mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use self::authors::Authors;
 use self::command::Command;
 use self::keyspace::{Key, Keyspace};
 use self::stored::Stored;
-use super::change::Author;
+use super::change::{Author, ItemId, StoreChange, Version};
 use super::key_log::KeyLog;
 use crate::history::History;
 use crate::operation::Host;
+use crate::state::leaves::pattern;
 use crate::state::{Leaf, Omission, Record};
 use crate::stored_text;
-
-/// A change of one key, by commands that no other writer of that key has come between.
-#[derive(Clone, Debug)]
-pub struct KeyChange {
-    pub database: usize,
-    pub name: String,
-    /// Its compared values. `None` if it is new.
-    pub before: Option<Vec<Leaf>>,
-    /// `None` if it is removed.
-    pub after: Option<Vec<Leaf>>,
-    pub at_ns: u64,
-    /// The last call. For an expiry, it is the one that has shortened the key's life, if any.
-    pub by: Option<Author>,
-    pub is_expiry: bool,
-}
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Origin {
@@ -75,8 +62,10 @@ impl<'a> KeyChanges<'a> {
         let mut entries = Vec::new();
         let mut later_keys = BTreeSet::new();
         let mut shortenings = BTreeMap::new();
-        for unit in command::units(&log.file.bytes) {
-            let written_ns = log.file.appends.time_ns(unit.end);
+        let base = command::units(&log.base).into_iter().map(|unit| (None, unit));
+        let appended = command::units(&log.file.bytes).into_iter();
+        let appended = appended.map(|unit| (log.file.appends.time_ns(unit.end), unit));
+        for (written_ns, unit) in base.chain(appended) {
             let at_ns = written_ns.unwrap_or(0);
             let is_within = written_ns.is_some() && at_ns <= run.end_ns;
             let first = entries.len();
@@ -140,7 +129,7 @@ impl<'a> KeyChanges<'a> {
     }
 
     /// The changes by some calls, which have arrived from `since_ns` on. `None` unless those are all, and all their own.
-    pub fn by_calls(&self, calls: &BTreeSet<usize>, since_ns: u64) -> Option<Vec<KeyChange>> {
+    pub fn by_calls(&self, calls: &BTreeSet<usize>, since_ns: u64) -> Option<Vec<StoreChange>> {
         let is_unexplained = |one: &Entry| one.origin == Origin::Unknown && one.at_ns >= since_ns;
         if !self.doubtful_calls.is_disjoint(calls) || self.entries.iter().any(is_unexplained) {
             return None;
@@ -151,10 +140,16 @@ impl<'a> KeyChanges<'a> {
         })
     }
 
-    /// The run's changes of a key in any database. `None` if a value is unknown, or they are more than `count_max`.
-    pub(crate) fn of_key(&self, name: &str, count_max: usize) -> Option<Vec<KeyChange>> {
-        self.changes(count_max, |entry, (_, own)| {
-            (stored_text::of_name(own) == name).then_some((entry.origin, entry.at_ns))
+    /// The run's changes of a key. `None` if a value is unknown, or they are more than `count_max`.
+    pub(crate) fn of_key(
+        &self,
+        database: usize,
+        name: &str,
+        count_max: usize,
+    ) -> Option<Vec<StoreChange>> {
+        self.changes(count_max, |entry, key| {
+            let is_own = key.0 == database && stored_text::of_name(&key.1) == name;
+            is_own.then_some((entry.origin, entry.at_ns))
         })
     }
 
@@ -172,9 +167,9 @@ impl<'a> KeyChanges<'a> {
         &self,
         count_max: usize,
         group_of: impl Fn(&Entry, &Key) -> Option<G>,
-    ) -> Option<Vec<KeyChange>> {
+    ) -> Option<Vec<StoreChange>> {
         let mut keyspace = Keyspace::default();
-        let mut changes = Vec::<KeyChange>::new();
+        let mut changes = Vec::<StoreChange>::new();
         // For each key, the group and the place of the change that may go on.
         let mut open = BTreeMap::<Key, (G, usize)>::new();
         for entry in &self.entries {
@@ -188,9 +183,11 @@ impl<'a> KeyChanges<'a> {
                 let Some(group) = group else { continue };
                 if !open.contains_key(&key) {
                     open.insert(key.clone(), (group, changes.len()));
-                    changes.push(KeyChange {
-                        database: key.0,
-                        name: stored_text::of_name(&key.1),
+                    let name = stored_text::of_name(&key.1);
+                    changes.push(StoreChange {
+                        store: Arc::clone(&self.log.server.role),
+                        collection: pattern(&name).into(),
+                        item: ItemId::Key { database: key.0, name },
                         before: self.version(&keyspace, &key).ok()?,
                         after: None,
                         at_ns: entry.at_ns,
@@ -214,11 +211,11 @@ impl<'a> KeyChanges<'a> {
     }
 
     /// The compared values of a key, as far as it exists and is not ignored.
-    fn version(&self, keyspace: &Keyspace, key: &Key) -> Result<Option<Vec<Leaf>>, Omission> {
+    fn version(&self, keyspace: &Keyspace, key: &Key) -> Result<Option<Version>, Omission> {
         let Some(value) = keyspace.values.get(key) else { return Ok(None) };
         let mut record = self.record(key, value).ok_or(Omission::UnknownType)?;
         (self.log.select)(std::slice::from_mut(&mut record));
-        Ok((record.omission != Some(Omission::Ignored)).then_some(record.leaves))
+        Ok((record.omission != Some(Omission::Ignored)).then(|| record.into_version()))
     }
 
     fn record(&self, (_, name): &Key, value: &Stored) -> Option<Record> {

@@ -8,7 +8,7 @@ use rusqlite::Connection;
 use rusqlite::types::ValueRef;
 
 use super::*;
-use crate::changes::Values;
+use crate::changes::{Version, version_of_row};
 use crate::rows::{Extent, Row, Table};
 
 fn tables(role: &std::sync::Arc<str>, file_name: &str, files: Files<'_>) -> Option<Vec<Table>> {
@@ -230,8 +230,9 @@ fn folding_the_changes_over_the_first_rows_gives_the_last() {
                 crate::rows::changes(&crate::testing::host("app"), None, &before, &after, 0);
             for change in writes.iter().flat_map(|write| &write.changes) {
                 if let Some(old) = &change.before {
-                    let is_old =
-                        |(path, row): &(String, Values)| **path == *change.collection && row == old;
+                    let is_old = |(path, row): &(String, Version)| {
+                        **path == *change.collection && row == old
+                    };
                     rows.swap_remove(rows.iter().position(is_old).unwrap());
                 }
                 rows.extend(change.after.clone().map(|row| (change.collection.to_string(), row)));
@@ -245,9 +246,9 @@ fn folding_the_changes_over_the_first_rows_gives_the_last() {
     }
 }
 
-fn named_rows(table: &Table) -> impl Iterator<Item = (String, Values)> {
+fn named_rows(table: &Table) -> impl Iterator<Item = (String, Version)> {
     let names = || table.columns.iter().map(|column| column.name.clone());
-    table.rows.iter().map(move |row| (table.path.clone(), names().zip(row.clone()).collect()))
+    table.rows.iter().map(move |row| (table.path.clone(), version_of_row(names().zip(row.clone()))))
 }
 
 #[test]

@@ -26,10 +26,6 @@ const ADDITIONS: &str = "APPEND DECR DECRBY HINCRBY HINCRBYFLOAT HSETNX INCR INC
 const REMOVALS: &str = "BLMPOP BLPOP BRPOP BZMPOP BZPOPMAX BZPOPMIN DEL GETDEL HDEL LMPOP LPOP LREM \
     LTRIM RPOP SPOP SREM UNLINK XDEL ZMPOP ZPOPMAX ZPOPMIN ZREM ZREMRANGEBYRANK ZREMRANGEBYSCORE";
 
-/// The commands besides [`REMOVALS`] after which a key may be gone.
-const FURTHER_REMOVALS: &str = "BLMOVE BRPOPLPUSH HGETDEL JSON.DEL LMOVE MOVE RENAME RENAMENX RPOPLPUSH \
-    SDIFFSTORE SINTERSTORE SMOVE SUNIONSTORE ZDIFFSTORE ZINTERSTORE ZRANGESTORE ZREMRANGEBYLEX ZUNIONSTORE";
-
 /// What one command does to one key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -42,8 +38,6 @@ pub struct KeyAccess {
     pub is_guard: bool,
     /// Whether it gives the key or its fields an expiry. What a script does is not seen.
     pub sets_expiry: bool,
-    /// Whether it may remove the key, other than by an expiry. What a script does is not seen.
-    pub may_remove: bool,
 }
 
 /// The name and the arguments of each of a client's commands. The bytes of another protocol have none.
@@ -108,9 +102,8 @@ fn accesses_of(commands: Vec<(String, Vec<Bytes>)>) -> Vec<KeyAccess> {
             || name == "SET" && arguments.iter().skip(2).any(|option| is_among("NX", option));
         let change = change(&name);
         let sets_expiry = sets_expiry(&name, &arguments);
-        let may_remove = change == Change::Delete || is_among(FURTHER_REMOVALS, name.as_bytes());
         for key in keys(&name, &arguments) {
-            all.push(KeyAccess { key: key.clone(), change, is_guard, sets_expiry, may_remove });
+            all.push(KeyAccess { key: key.clone(), change, is_guard, sets_expiry });
         }
     }
     all

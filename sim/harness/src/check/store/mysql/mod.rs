@@ -74,8 +74,7 @@ const CATALOGUE: &str = "SELECT concat('`', replace(table_schema, '`', '``'), '`
     AND tables.table_schema NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys') \
     ORDER BY 1, ordinal_position";
 
-/// The tables of which the binary log lacks changes, because a foreign key makes those or a crash may undo them, or
-/// whose keys it has in another form.
+/// The tables of which the binary log lacks changes, because a foreign key makes those or a crash may undo them.
 const OMITTED: &str = "SELECT concat(constraint_schema, '.', table_name) FROM information_schema.referential_constraints \
     WHERE constraint_schema NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys') \
     AND (delete_rule NOT IN ('RESTRICT', 'NO ACTION') OR update_rule NOT IN ('RESTRICT', 'NO ACTION')) \
@@ -135,7 +134,7 @@ async fn contents(source: &Source, logs: LogFiles) -> Result<Contents, Unread> {
     session.send(0, &[QUIT]).await?;
     let host = source.host.clone();
     let read_stream = move |world: &World| {
-        let files = logs.read(world, &host);
+        let files: Vec<_> = logs.read(world, &host).into_values().collect();
         if files.is_empty() {
             return Err(NO_LOG.into());
         }
