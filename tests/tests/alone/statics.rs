@@ -492,6 +492,7 @@ fn a_rule_that_isolation_may_have_cut_off_earns_no_pass() {
             .at_end(|()| holds(CHARGES.load(SeqCst) <= 1, || "it has".into()))
     };
     let outcome = sweep(shop().rule(charged_once));
+    assert_says(&outcome, "were isolated: bank, user.");
     assert!(!outcome.holds());
     assert_says(&outcome, "the rule charged-once was not checked, because the hosts had to run in");
 

@@ -56,11 +56,22 @@ fn trial(system: &AnySystem, hang_after: Duration) -> TrialResult {
     let mut rosters = BTreeSet::new();
     for plan in surveyed_works(system).into_iter().map(quiet) {
         let hosts = isolable_hosts(system, &plan);
-        for host in &hosts {
-            if !result.refused.contains(host) && !passes_alone(system, &plan, host, hang_after) {
-                result.refused.insert(host.clone());
+        let pass_together = |hosts: &BTreeSet<String>| {
+            let (has_passed, self_contained) = watch(system, &plan, hosts, hang_after);
+            has_passed && self_contained == *hosts
+        };
+        let mut refused = &hosts - &result.refused;
+        // A failure with one isolated host shows that it lacks something of the test's, such as a setting in a `static`.
+        // It cannot be a collision of counters, because those of the other hosts have advanced in earlier runs.
+        refused.retain(|host| !pass_together(&BTreeSet::from([host.clone()])));
+        // It may also be that of another host, which has needed an orphan.
+        if !refused.is_empty() && machine::has_orphan() {
+            let (_, self_contained) = watch(system, &plan, &hosts, hang_after);
+            if !refused.is_disjoint(&self_contained) && pass_together(&self_contained) {
+                refused = &refused - &self_contained;
             }
         }
+        result.refused.extend(refused);
         rosters.insert(hosts);
     }
     result.is_incomplete = rosters.len() > 1;
@@ -73,18 +84,24 @@ fn isolable_hosts(system: &AnySystem, plan: &Plan) -> BTreeSet<String> {
     system.rehearse(plan).map_or_default(|world| world.isolable_hosts())
 }
 
-/// A failure with one isolated host shows that it lacks something of the test's, such as a setting in a `static`. It
-/// cannot be a collision of counters, because those of the other hosts have advanced in earlier runs.
-fn passes_alone(system: &AnySystem, plan: &Plan, host: &str, hang_after: Duration) -> bool {
+/// Whether a plan passes with some hosts isolated, and those among them that have shared no memory with the test.
+fn watch(
+    system: &AnySystem,
+    plan: &Plan,
+    hosts: &BTreeSet<String>,
+    hang_after: Duration,
+) -> (bool, BTreeSet<String>) {
     let mut trial = for_trial(system);
-    trial.isolation = Isolation::Watched(BTreeSet::from([host.to_owned()]));
-    let host = host.to_owned();
-    let watch =
-        move |_: &mut World| move |world: &mut World, _: &Run| world.is_self_contained(&host);
+    trial.isolation = Isolation::Watched(hosts.clone());
+    let mut hosts = hosts.clone();
+    let watch = move |_: &mut World| {
+        move |world: &mut World, _: &Run| {
+            hosts.retain(|host| world.is_self_contained(host));
+            hosts
+        }
+    };
     let result = watchdog::observe(&trial, plan, hang_after, watch);
-    result.is_ok_and(|(run, is_self_contained)| {
-        run.finding.is_none() && is_self_contained == Some(true)
-    })
+    result.map_or_default(|(run, hosts)| (run.finding.is_none(), hosts.unwrap_or_default()))
 }
 
 fn for_trial(system: &AnySystem) -> AnySystem {

@@ -1,8 +1,8 @@
 //! Tells jobs apart by the rows that their attempts change, as the stores' logs show them.
 //!
-//! For example, only one fault-free attempt changes row 7 of `jobs`. Whoever changes that row during its stall is at the
-//! same job, even if no message has its id. Only a row that exists at the stall counts, because a later one may get
-//! another key in each run.
+//! For example, only one fault-free attempt changes row 7 of `jobs`. An attempt that changes that row during the stall
+//! is at the same job, even if no message has its id. Only a row that exists at the stall counts, because a later one
+//! may get another key in each run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

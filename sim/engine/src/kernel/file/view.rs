@@ -19,23 +19,16 @@ pub struct DiskFiles<'a> {
 impl<'a> DiskFiles<'a> {
     /// The paths of the files that start with some bytes.
     pub fn starting_with(&self, start: &[u8]) -> Vec<Vec<u8>> {
-        let files = self.files;
         let is_wanted =
             |kind: &Kind| matches!(kind, Kind::File(file) if file.bytes().starts_with(start));
         let mut paths = Vec::new();
         // Most disks have no such file, and this test allocates nothing.
-        if !files.nodes.values().any(|node| is_wanted(&node.kind)) {
-            return paths;
-        }
-        for (inode, node) in &files.nodes {
-            let Kind::Directory(directory) = &node.kind else { continue };
-            for (name, entry) in &directory.entries {
-                if is_wanted(&files.node(*entry).kind) {
-                    paths.extend(
-                        files.path_of(*inode).map(|parent| [&parent[..], b"/", name].concat()),
-                    );
+        if self.files.nodes.values().any(|node| is_wanted(&node.kind)) {
+            self.for_each_file(|path, content, _| {
+                if content.starts_with(start) {
+                    paths.push(path.to_vec());
                 }
-            }
+            });
         }
         paths
     }
