@@ -301,7 +301,7 @@ fn deposits(mode: &str) -> TempDir {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_redis_server_without_a_log_starts_one_for_a_takeover() {
-    let fault = "stall worker-1 -> db until a successor has finished the job before EVAL #9e10fd";
+    let fault = "stall worker-1 -> db until a successor has finished the job before EVAL #8ab612";
     let parts = ["FAILED no-stale-effect", "versions of the key `balances`", "worker-1's `EVAL"];
     assert_run(deposits("snapshots unfenced").path(), fault, 1, &parts);
     let parts = [HOLDS, "the changes of db were not read"];
