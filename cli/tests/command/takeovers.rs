@@ -46,6 +46,12 @@ fn state_guarantee(folder: &TempDir, fenced_from: &str, expiry: bool) {
     fs::write(path, format!("{hosts}\n[guarantee]\n{guarantee}")).unwrap();
 }
 
+fn make_web_a_destination(folder: &TempDir) {
+    let path = folder.path().join("holdover.toml");
+    let file = fs::read_to_string(&path).unwrap();
+    fs::write(&path, file.replace("[hosts.web]", "[hosts.web]\ndestination = true")).unwrap();
+}
+
 fn stall(link: &str, progress: &str, route: &str) -> String {
     format!("stall {link} until a successor has {progress} the job before POST {route}")
 }
@@ -135,6 +141,19 @@ fn a_late_write_to_a_file_is_shown_among_its_versions() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_write_of_another_thread_is_late_unless_the_twin_has_it_too() {
+    let fault = stall("worker-1 -> web", "finished", "/progress");
+    let unfenced = renders("files settings writes-behind gives-up unfenced-file", "20");
+    let parts = ["FAILED no-stale-effect", "ends as `incomplete`"];
+    let report = assert_output(unfenced.path(), &["run", "--fault", &fault], 1, &parts);
+    assert!(!report.contains("hunter"), "{report}");
+    let fenced = renders("files ticks", "20");
+    make_web_a_destination(&fenced);
+    assert_run(fenced.path(), &fault, 0, &[HOLDS]);
+}
+
+#[test]
 fn a_short_timeout_does_not_hide_the_reaction_to_a_rejection() {
     require_python!();
     let fault = stall("worker-1 -> web", "finished", "/progress");
@@ -171,9 +190,7 @@ fn the_first_finisher_may_win_unless_the_host_is_a_destination() {
     let folder = renders("unfenced-finish", "20");
     let parts = ["`POST /finish` still changed data on web", "`destination = true` in [hosts.web]"];
     assert_run(folder.path(), &fault, 0, &parts);
-    let path = folder.path().join("holdover.toml");
-    let file = fs::read_to_string(&path).unwrap();
-    fs::write(&path, file.replace("[hosts.web]", "[hosts.web]\ndestination = true")).unwrap();
+    make_web_a_destination(&folder);
     let parts = ["wrote to the destination web", "went from `running` to `done`"];
     assert_run(folder.path(), &fault, 1, &parts);
 }

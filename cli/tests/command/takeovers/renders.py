@@ -31,6 +31,31 @@ def serve(handle):
     light_http.Server(answer, is_threaded="threads" in MODE or "impatient" in MODE).serve_forever()
 
 
+def later(delay_s, action):
+    import _thread  # Few roles need it.
+
+    _thread.start_new_thread(lambda: (time.sleep(delay_s), action()), ())
+
+
+def save(job, result):
+    def write():
+        with open(f"/render-{job}.json", "w") as file:
+            settings = [{"name": "password", "value": f"hunter-{result}"}] if "settings" in MODE else []
+            json.dump({"result": result, "upload_token": f"tok-{result}-5f0c2a9e41d7b3c8", "env": settings}, file)
+
+    if "writes-behind" in MODE:
+        later(0.01, write)
+    else:
+        write()
+
+
+def count_ticks():
+    for tick in range(400):
+        with open("/ticks.json", "w") as file:
+            json.dump({"count": tick}, file)
+        time.sleep(0.25)
+
+
 def queue():
     import sqlite3  # It is slow, and only this role needs it.
 
@@ -39,6 +64,9 @@ def queue():
         """CREATE TABLE IF NOT EXISTS jobs (
             id INTEGER PRIMARY KEY, video, state DEFAULT 'queued', attempt DEFAULT 0, until, result)"""
     )
+
+    if "ticks" in MODE:
+        later(0, count_ticks)
 
     def handle(path, video=None, job=None, attempt=None, result=None):
         if path == "/jobs":
@@ -52,10 +80,9 @@ def queue():
             return 200, dict(zip(["job", "attempt"], rows[0], strict=True)) if rows else {}
         is_holder = db.execute("SELECT attempt = ? FROM jobs WHERE id = ?", [attempt, job]).fetchone()[0]
         if path == "/finish" and "files" in MODE and (is_holder or "unfenced-file" in MODE):
-            with open(f"/render-{job}.json", "w") as file:
-                json.dump({"result": result, "upload_token": f"tok-{result}-5f0c2a9e41d7b3c8"}, file)
+            save(job, result)
         if not is_holder and f"unfenced-{path[1:]}" not in MODE:
-            return 409, {}
+            return (200 if "ticks" in MODE else 409), {}
         if path == "/finish":
             db.execute("UPDATE jobs SET state = 'done', result = ? WHERE id = ?", [result, job])
         elif path == "/release":
@@ -145,7 +172,7 @@ def lead():
 
 
 def threads():
-    import _thread  # Only this role needs it.
+    import _thread  # Few roles need it.
 
     _thread.start_new_thread(work, ())
     time.sleep(1)

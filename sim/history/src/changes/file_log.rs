@@ -1,7 +1,7 @@
 //! Follows the plain files of one host.
 //!
 //! Each time that the host becomes idle, a file with a new version is compared with its last content. Only the part
-//! between their common start and end is kept, so an append costs what it adds. The values wait for a question.
+//! between their common start and end is kept, so an append takes only the memory that it adds. The values wait for a question.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,11 +11,12 @@ use bytes::Bytes;
 use super::key_log::SelectRecords;
 use crate::operation::Host;
 
-/// A host has no log once this many bytes have been compared, so a broker's disk does not slow a run.
-const WORK_MAX: usize = 1 << 29;
-/// The cost of a look at one file, and of one byte that is kept, in compared bytes.
-const LOOK_WORK: usize = 128;
-const KEPT_WORK: usize = 16;
+/// A host has no log once following it has cost about a second, so that a broker's disk does not slow a run. The unit is
+/// the comparison of one byte.
+const WORK_MAX: u64 = 1 << 33;
+/// The cost of a look at a file, and of a byte that is kept. The latter limits them to 32 MB.
+const LOOK_WORK: u64 = 1 << 9;
+const KEPT_WORK: u64 = 1 << 8;
 
 /// Slices of this length are compared at once.
 const CHUNK_BYTES: usize = 256;
@@ -62,7 +63,11 @@ struct Splice {
 
 impl Splice {
     fn between(old: &[u8], new: &[u8]) -> Self {
-        let start_length = equal_length(old.chunks(CHUNK_BYTES), new.chunks(CHUNK_BYTES));
+        let start_length = if new.starts_with(old) {
+            old.len()
+        } else {
+            equal_length(old.chunks(CHUNK_BYTES), new.chunks(CHUNK_BYTES))
+        };
         let [old, new] = [old, new].map(|bytes| &bytes[start_length..]);
         let end_length = equal_length(old.rchunks(CHUNK_BYTES), new.rchunks(CHUNK_BYTES));
         let bytes = Bytes::copy_from_slice(&new[..new.len() - end_length]);
@@ -99,7 +104,7 @@ impl FileEdit {
 pub struct FileFollower {
     contents: BTreeMap<Arc<str>, Vec<u8>>,
     edits: Vec<FileEdit>,
-    work: usize,
+    work: u64,
 }
 
 impl FileFollower {
@@ -110,8 +115,8 @@ impl FileFollower {
             return;
         }
         let splice = content.map(|new| Splice::between(old.unwrap_or_default(), new));
-        self.work += content.map_or(0, <[u8]>::len)
-            + splice.as_ref().map_or(0, |splice| splice.bytes.len() * KEPT_WORK);
+        let kept_length = splice.as_ref().map_or(0, |splice| splice.bytes.len());
+        self.work += content.map_or(0, <[u8]>::len) as u64 + kept_length as u64 * KEPT_WORK;
         let edit = FileEdit { path: path.into(), splice, origin };
         edit.apply(&mut self.contents);
         self.edits.push(edit);
@@ -126,7 +131,7 @@ impl FileFollower {
 
     /// Counts the cost of a search for changes among some files.
     pub fn count_looks(&mut self, file_count: usize) {
-        self.work += file_count * LOOK_WORK;
+        self.work += file_count as u64 * LOOK_WORK;
     }
 
     pub fn has_given_up(&self) -> bool {
@@ -162,7 +167,7 @@ mod tests {
     #[test]
     fn a_busy_disk_has_no_log() {
         let mut follower = FileFollower::default();
-        follower.count_looks(WORK_MAX / LOOK_WORK);
+        follower.count_looks(usize::try_from(WORK_MAX / LOOK_WORK).unwrap());
         assert!(follower.edits().is_some());
         follower.note("/a", Some(b"a"), ORIGIN);
         assert!(follower.edits().is_none());

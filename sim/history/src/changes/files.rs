@@ -21,11 +21,12 @@ enum Cause {
 }
 
 impl FileLog {
-    /// The changes up to the end of a run. `is_wanted` takes the path of a file, and the requests that are behind an edit.
+    /// The changes from some time to the end of a run. `is_wanted` takes the path of a file, and the requests that are behind an edit.
     /// `None` if they are more than `count_max`.
     pub fn changes(
         &self,
         run: &History,
+        since_ns: u64,
         count_max: usize,
         is_wanted: impl Fn(&str, &[usize]) -> bool,
     ) -> Option<Vec<StoreChange>> {
@@ -36,14 +37,10 @@ impl FileLog {
         let mut open = BTreeMap::<&str, (Cause, usize)>::new();
         for edit in &self.edits {
             let (at_ns, by, cause) = match edit.origin {
-                FileOrigin::Prepared => {
-                    edit.apply(&mut contents);
-                    continue;
-                }
-                FileOrigin::Lost { at_ns } => (at_ns, None, Cause::Crash),
-                FileOrigin::Written { at_ns, thread } => {
+                FileOrigin::Lost { at_ns } if at_ns >= since_ns => (at_ns, None, Cause::Crash),
+                FileOrigin::Written { at_ns, thread } if at_ns >= since_ns => {
                     let requests = received.behind_write(thread, at_ns);
-                    let label = match requests[..] {
+                    let label = match received.open(thread, at_ns)[..] {
                         [request] => Some(run.operations[request].label().into()),
                         _ => None,
                     };
@@ -55,6 +52,10 @@ impl FileLog {
                         Cause::Requests(requests)
                     };
                     (at_ns, Some(by), cause)
+                }
+                FileOrigin::Prepared | FileOrigin::Lost { .. } | FileOrigin::Written { .. } => {
+                    edit.apply(&mut contents);
+                    continue;
                 }
             };
             if at_ns > run.end_ns {

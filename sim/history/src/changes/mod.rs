@@ -42,6 +42,7 @@ pub use change::{Author, ItemId, StoreChange, Values, Version, version_of_row};
 pub use file_log::{FileEdit, FileFollower, FileLog, FileOrigin};
 pub use key_log::{KeyLog, SelectRecords};
 pub use keys::KeyChanges;
+pub(crate) use received::{Received, WRITE_BEHIND_NS};
 pub use record_versions::RecordVersions;
 pub use row_versions::RowVersions;
 pub use stream::{Commit, CommitTime, Edit, Stream};

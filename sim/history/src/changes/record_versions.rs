@@ -57,7 +57,8 @@ impl RecordVersions {
             ItemId::File { path } => {
                 let logs = run.state.iter().flat_map(|state| &state.file_logs);
                 let logs = logs.filter(|log| *log.host.role == *role);
-                let changes = logs.map(|log| log.changes(run, VERSIONS_MAX, |own, _| own == path));
+                let changes =
+                    logs.map(|log| log.changes(run, 0, VERSIONS_MAX, |own, _| own == path));
                 changes.collect::<Option<_>>()?
             }
             ItemId::Object { .. } => {

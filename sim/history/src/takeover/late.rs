@@ -26,6 +26,13 @@ pub(super) struct LateCall {
     pub(super) at_destination: Option<usize>,
 }
 
+/// A change in a store's log, with the call of the old attempt that is behind it.
+pub(super) struct OwnChange {
+    pub(super) change: StoreChange,
+    pub(super) call: LateCall,
+    pub(super) evidence: Evidence,
+}
+
 /// An item that the old attempt has added, changed or removed.
 #[derive(Clone)]
 pub(super) struct LateChange {

@@ -1,28 +1,28 @@
 //! What the old attempt has changed in the stores that [report their changes](crate::changes).
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::late::{Evidence, LateCall, LateChange, OldAttempt};
+use super::late::{Evidence, LateChange, OldAttempt, OwnChange};
+use super::on_disk::Twin;
 use super::snapshot::{Collection, CollectionKind, Item, Snapshot};
 use crate::changes::{ItemId, StoreChange, Version, version_of_row};
+use crate::check::NotJudged;
 use crate::history::History;
 use crate::rows::{Row, Table};
 use crate::text::group;
-
-/// A change, with the call of the old attempt that is behind it.
-struct OwnChange {
-    change: StoreChange,
-    call: LateCall,
-    evidence: Evidence,
-}
 
 impl OldAttempt<'_> {
     /// One change for each item, with only the values that the attempt itself has set, added or removed.
     ///
     /// `before` is the run when the worker resumes, and `snapshot` its state.
-    pub(super) fn logged_changes(&self, before: &History, snapshot: &Snapshot) -> Vec<LateChange> {
-        let own = self.own_changes();
+    pub(super) fn logged_changes(
+        &self,
+        before: &History,
+        snapshot: &Snapshot,
+        twin: Twin<'_>,
+    ) -> Result<Vec<LateChange>, NotJudged> {
+        let mut own = self.changes_by_calls();
+        own.extend(self.changes_on_disks(twin)?);
         let items = group(own.iter().enumerate(), |(place, OwnChange { change, .. })| {
             // Nothing shows which changes of a table without a key belong together.
             let is_keyless = matches!(&change.item, ItemId::Row(key) if key.is_empty());
@@ -31,45 +31,18 @@ impl OldAttempt<'_> {
         let changes = items.into_values().filter_map(|versions| {
             self.joined(versions.into_iter().map(|(_, own)| own).collect(), before, snapshot)
         });
-        changes.collect()
+        Ok(changes.collect())
     }
 
     /// Those of one item are in order.
-    fn own_changes(&self) -> Vec<OwnChange> {
+    fn changes_by_calls(&self) -> Vec<OwnChange> {
         let run = self.run.history;
-        let peers = self.calls.iter().filter_map(|late| self.run.call(late.index).peer_name());
-        let peers: BTreeSet<_> = peers.collect();
-        let received: Vec<_> = peers.iter().map(|peer| (*peer, run.requests_to(peer))).collect();
-        let is_late = |calls: &[usize]| calls.iter().any(|call| self.own_call(*call).is_some());
-        let rows = run.changes.iter().filter(|change| change.at_ns >= self.resumed_ns);
-        let logs = run.state.iter().flat_map(|state| &state.file_logs);
-        let files = logs
-            .filter(|log| peers.contains(&*log.host.name))
-            .flat_map(|log| log.changes(run, usize::MAX, |_, requests| is_late(requests)));
-        let all = rows
-            .map(|change| StoreChange::clone(change))
-            .chain(self.key_changes.values().flatten().cloned())
-            .chain(files.flatten())
-            .chain(run.stand_in_changes());
+        let at_stand_ins = run.stand_in_changes();
+        let rows = run.changes.iter().map(Arc::as_ref);
+        let all = rows.chain(self.key_changes.values().flatten()).chain(&at_stand_ins);
         let own = all.filter_map(|change| {
-            let by = change.by.as_ref()?;
-            let calls = if let Some(call) = by.call {
-                vec![call]
-            } else {
-                let (_, requests) = received.iter().find(|(host, _)| **host == *by.host.name)?;
-                requests.behind_write(by.thread, change.at_ns)
-            };
-            let call = calls.iter().rev().find_map(|call| self.own_call(*call))?;
-            let rivals = calls.iter().filter(|call| self.own_call(**call).is_none());
-            let evidence = rivals.map(|rival| {
-                if self.is_for_worker(*rival) {
-                    Evidence::SharedWithWorker
-                } else {
-                    Evidence::SharedWithOthers
-                }
-            });
-            let evidence = evidence.min().unwrap_or(Evidence::Exclusive);
-            self.is_logged(call.index).then_some(OwnChange { change, call, evidence })
+            let call = self.own_call(change.call()?).filter(|call| self.is_logged(call.index))?;
+            Some(OwnChange { change: change.clone(), call, evidence: Evidence::Exclusive })
         });
         own.collect()
     }

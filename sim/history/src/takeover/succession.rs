@@ -2,10 +2,10 @@
 //!
 //! A later attempt is the successor if it reaches the stalled step or a later one, and one of these holds:
 //!
-//! * It has the *same work*. Each fault-free attempt [changes rows](super::changed_rows) that no other does, and the later
-//!   attempt shares more of those with the stalled one than with any other. Where no log decides that, their own words
-//!   do, such as `job=7`. Of the jobs that a poll has only [listed](super::listed), it must have got one that the
-//!   stalled attempt holds.
+//! * It has the *same work*. It writes a [row that the stalled attempt holds](super::changed_rows). Where no log decides
+//!   that, words do: each fault-free attempt has some that no other has, such as `job=7`, and the later attempt shares more
+//!   of those with the stalled one than with any other. Of the jobs that a poll has only [listed](super::listed), it must
+//!   have got one that the stalled attempt holds.
 //! * It has the *same lock*, which may guard other work by then. The stalled attempt was granted a request that has since
 //!   been refused to another, and the later attempt is granted that request too.
 //! * Its host has become the *leader* in the place of the stalled one.
@@ -15,7 +15,7 @@
 use holdover_wire::ResponseClass;
 
 use super::attempts::Attempts;
-use super::changed_rows::{ChangedRows, Rows, own_rows};
+use super::changed_rows::{HeldRows, WrittenRows};
 use super::jobs::{Jobs, Stall};
 use super::lease_request::LeaseRequest;
 use super::listed::ListedJobs;
@@ -81,10 +81,8 @@ pub(super) struct Rivals<'a> {
 pub(super) struct JobIdentity {
     /// For each fault-free attempt, its claim and the words that no other has.
     own_words: Vec<(usize, NamedWords)>,
-    /// For each of those, the rows that no other changes.
-    own_rows: Vec<Rows>,
-    /// Those of the run with the stall.
-    changed_rows: ChangedRows,
+    /// With those that the run with the stall has written.
+    rows: Option<(HeldRows, WrittenRows)>,
     listed: Option<ListedJobs>,
 }
 
@@ -136,15 +134,9 @@ impl Jobs<'_> {
 
     /// Whether the logs of the SQL servers tell the stalled job from others, so that its successor must be sought in them.
     pub fn needs_logs(&self, stall: Stall) -> bool {
-        let usual = &self.usual;
-        let mut attempts = usual.claims.iter().zip(self.own_rows(stall));
-        usual.claims.len() > 1
-            && !usual.history.streamed_hosts.is_empty()
-            && attempts.any(|(attempt, rows)| attempt.call == stall.claim && !rows.is_empty())
-    }
-
-    fn own_rows(&self, stall: Stall) -> Vec<Rows> {
-        own_rows(&self.usual, self.usual.call(stall.step).at_ns)
+        self.usual.claims.len() > 1
+            && !self.usual.history.streamed_hosts.is_empty()
+            && HeldRows::at(self, stall).is_some()
     }
 
     /// The step that a successor must have reached before a destination can know of it. Of several kinds of write to
@@ -182,8 +174,8 @@ impl Rivals<'_> {
     pub(super) fn job_identity(&self) -> JobIdentity {
         JobIdentity {
             own_words: self.own_words(),
-            own_rows: self.jobs.own_rows(self.stall),
-            changed_rows: ChangedRows::of(self.run.history),
+            rows: HeldRows::at(self.jobs, self.stall)
+                .map(|held| (held, WrittenRows::of(self.run.history))),
             listed: ListedJobs::at(self.jobs, self.stall),
         }
     }
@@ -217,17 +209,19 @@ impl Rivals<'_> {
         usual.claims.iter().zip(all).map(|(claim, words)| (claim.call, &words - &shared)).collect()
     }
 
-    /// Whether an attempt is at the stalled job, by its rows and by what it has said up to the request of its `step`.
+    /// Whether an attempt is at the stalled job, by its rows or else by what it has said up to the request of its `step`.
     pub(super) fn is_same_work(&self, claim: &Claim, step: usize, job: &JobIdentity) -> bool {
         let own = &job.own_words;
         if own.len() == 1 {
             return true;
         }
+        if let Some((held, written)) = &job.rows
+            && let Some(is_same) = held.are_taken_by(claim, written)
+        {
+            return is_same;
+        }
         let words = words_of(self.run, claim, step);
-        let rows = job.changed_rows.of_attempt(claim);
-        let counts = own.iter().zip(&job.own_rows).map(|((call, own_words), own_rows)| {
-            (*call, (own_rows.intersection(&rows).count(), likeness(own_words, &words)))
-        });
+        let counts = own.iter().map(|(call, own)| (*call, likeness(own, &words)));
         let (stalled, others): (Vec<_>, Vec<_>) =
             counts.partition(|(call, _)| *call == self.stall.claim);
         others.iter().all(|(_, count)| *count < stalled[0].1)

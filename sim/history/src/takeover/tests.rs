@@ -188,17 +188,18 @@ fn the_log_shows_the_job_of_an_attempt_whose_messages_do_not() {
         work(script, "b");
         idle(script, &["a", "b"]);
     });
-    log_changes(&mut usual, &[1, 1, 2, 2]);
+    // Only the first job changes row 9, after its stall.
+    log_changes(&mut usual, &[1, 9, 2, 2]);
     assert!(Jobs::of(&usual).needs_logs(Stall { claim: 0, step: 1 }));
-    for (job, is_successor) in [(1, true), (2, false)] {
+    for (rows, is_successor) in [([1, 1, 9], true), ([1, 2, 9], false)] {
         let mut stalled = run(&[], |script| {
             script.sql("a", CLAIM, 1);
             idle(script, &["b"]);
             work(script, "b");
             idle(script, &["b"]);
         });
-        log_changes(&mut stalled, &[1, job, job]);
-        assert_eq!(successor(&usual, &stalled).is_some(), is_successor, "{job}");
+        log_changes(&mut stalled, &rows);
+        assert_eq!(successor(&usual, &stalled).is_some(), is_successor, "{rows:?}");
     }
 }
 

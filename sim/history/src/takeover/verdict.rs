@@ -8,10 +8,12 @@
 //! | Changes anything else | Harmless |
 //! | Changes nothing | Unchanged |
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use holdover_wire::ResponseClass;
+use holdover_wire::field_name::announces_credential;
 
 use super::jobs::Jobs;
 use super::late::{Evidence, LateCall, LateChange, OldAttempt, assigns, is_opaque, may_write};
@@ -90,6 +92,8 @@ pub struct StaleEffect {
     pub changes: Vec<FieldChange>,
     /// Those of the changed item, if its store has reported them.
     pub versions: Option<Versions>,
+    /// Whether a value of that collection is the name of a credential, as in a list of settings.
+    pub names_credential: bool,
     /// Whether only a guess could make it bookkeeping.
     pub is_doubtful: bool,
 }
@@ -122,6 +126,7 @@ struct Judge<'a> {
     experiment: &'a dyn Experiment,
     old: OldAttempt<'a>,
     before: Snapshot,
+    twin: OnceCell<Option<Arc<History>>>,
 }
 
 /// # Errors
@@ -138,7 +143,7 @@ pub fn judge(
     let is_destination = |host: &str| experiment.is_destination(host);
     let old = OldAttempt::of(&rivals, succession, scenes.resumed_ns, &is_destination);
     let before = Snapshot::of(&scenes.before, scenes.now_s);
-    Judge { rivals, succession, scenes, experiment, old, before }.verdict()
+    Judge { rivals, succession, scenes, experiment, old, before, twin: OnceCell::new() }.verdict()
 }
 
 impl Judge<'_> {
@@ -151,13 +156,13 @@ impl Judge<'_> {
         let breach =
             self.at_destination(&changes, &unseen).or_else(|| self.freed_claim(&changes, &unseen));
         if let Some(effect) = breach {
-            return Ok(Verdict::Broken(effect.into()));
+            return Ok(self.broken(effect));
         }
         if changes.is_empty() && unseen.is_empty() {
             return self.unchanged();
         }
         if let Some(effect) = self.other_result(&changes, &unseen)? {
-            return Ok(Verdict::Broken(effect.into()));
+            return Ok(self.broken(effect));
         }
         if changes.iter().any(|change| change.is_shared() && change.call.at_destination.is_some()) {
             return Err(NotJudged::SharedChange);
@@ -198,12 +203,33 @@ impl Judge<'_> {
         self.rivals.run.call(index)
     }
 
+    fn twin(&self) -> Result<Arc<History>, NotJudged> {
+        self.twin.get_or_init(|| self.experiment.twin()).clone().ok_or(NotJudged::UnreadState)
+    }
+
+    fn broken(&self, mut effect: StaleEffect) -> Verdict {
+        let end = self.snapshot(&self.scenes.end);
+        let items = [&self.before, &end]
+            .into_iter()
+            .filter_map(|snapshot| snapshot.collections.get(effect.collection.as_ref()?));
+        let mut values =
+            items.flat_map(|items| items.all.values()).flat_map(Item::values).flatten();
+        let shown = effect.changes.iter().flat_map(|one| [&one.with, &one.without]).flatten();
+        let shows_name = shown.flat_map(|values| values.split(", ")).any(announces_credential);
+        effect.names_credential = shows_name || values.any(|one| announces_credential(&one.text));
+        if let Some(Versions::Record(versions)) = &mut effect.versions {
+            versions.names_credential = effect.names_credential;
+        }
+        Verdict::Broken(effect.into())
+    }
+
     fn snapshot(&self, history: &History) -> Snapshot {
         Snapshot::of(history, self.scenes.now_s)
     }
 
     fn changes(&self) -> Result<Vec<LateChange>, NotJudged> {
-        let mut changes = self.old.logged_changes(&self.scenes.before, &self.before);
+        let mut changes =
+            self.old.logged_changes(&self.scenes.before, &self.before, &|| self.twin())?;
         changes.extend(self.unlogged_changes()?);
         changes.sort_by(|one, other| {
             (&one.collection, &one.key).cmp(&(&other.collection, &other.key))
@@ -376,7 +402,7 @@ impl Judge<'_> {
         changes: &[LateChange],
         unseen: &[LateCall],
     ) -> Result<Option<StaleEffect>, NotJudged> {
-        let twin = self.experiment.twin().ok_or(NotJudged::UnreadState)?;
+        let twin = self.twin()?;
         let usual: Vec<_> =
             self.experiment.references().iter().map(|run| self.snapshot(run)).collect();
         if usual.is_empty() {
@@ -598,6 +624,7 @@ impl Judge<'_> {
             collection: None,
             changes: Vec::new(),
             versions: None,
+            names_credential: false,
             is_doubtful: false,
         }
     }

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use super::node::Kind;
 use super::{Files, Inode, ROOT};
 
+type FileVisitor<'f, 'a> = dyn FnMut(&[u8], &'a [u8], u64) + 'f;
+
 /// The files that a host has written.
 #[doc(hidden)]
 pub struct DiskFiles<'a> {
@@ -24,7 +26,7 @@ impl<'a> DiskFiles<'a> {
         let mut paths = Vec::new();
         // Most disks have no such file, and this test allocates nothing.
         if self.files.nodes.values().any(|node| is_wanted(&node.kind)) {
-            self.for_each_file(|path, content, _| {
+            self.for_each_file(0, &mut |path, content, _| {
                 if content.starts_with(start) {
                     paths.push(path.to_vec());
                 }
@@ -33,24 +35,33 @@ impl<'a> DiskFiles<'a> {
         paths
     }
 
-    /// Calls `visit` with the path of each file, its content and the number of its last change on this disk.
-    pub fn for_each_file(&self, mut visit: impl FnMut(&[u8], &'a [u8], u64)) {
-        let mut pending = vec![(ROOT, Vec::new())];
-        while let Some((inode, mut path)) = pending.pop() {
+    /// Calls `visit` with the path and the content of each file, and with the number of the last change to either, if that
+    /// is at least `since`. Returns the number of all files.
+    pub fn for_each_file(&self, since: u64, visit: &mut FileVisitor<'_, 'a>) -> usize {
+        let mut count = 0;
+        let mut pending = vec![(ROOT, Vec::new(), 0)];
+        while let Some((inode, mut path, moved)) = pending.pop() {
             let Kind::Directory(directory) = &self.files.node(inode).kind else { continue };
             path.push(b'/');
-            let parent_length = path.len();
             for (name, entry) in &directory.entries {
-                path.truncate(parent_length);
-                path.extend_from_slice(name);
                 let node = self.files.node(*entry);
+                let change = node.touched.sequence.max(moved);
                 match &node.kind {
-                    Kind::File(file) => visit(&path, file.bytes(), node.touched.sequence),
-                    Kind::Directory(_) => pending.push((*entry, path.clone())),
+                    Kind::File(file) => {
+                        count += 1;
+                        let change = change.max(node.journaled.sequence);
+                        if change >= since {
+                            visit(&[&path[..], name].concat(), file.bytes(), change);
+                        }
+                    }
+                    Kind::Directory(_) => {
+                        pending.push((*entry, [&path[..], name].concat(), change))
+                    }
                     Kind::Link(_) | Kind::Socket => {}
                 }
             }
         }
+        count
     }
 
     /// The threads of a program that have written to a file since taps last saw the disk.

@@ -1,7 +1,7 @@
 //! Follows the plain files of the hosts on their simulated disks, which the run cannot notice.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use holdover_history::changes::{FileEdit, FileFollower, FileOrigin};
@@ -11,6 +11,9 @@ use holdover_history::stored_text;
 use crate::database::Database;
 use crate::world::{DiskFiles, World};
 
+/// A look at a file's path costs as much as this many at its number.
+const PATH_LOOKS: usize = 32;
+
 /// The files of each host. `None` until they are followed.
 #[derive(Clone, Default)]
 pub(crate) struct PlainFiles(Rc<RefCell<Option<BTreeMap<String, HostFiles>>>>);
@@ -18,18 +21,9 @@ pub(crate) struct PlainFiles(Rc<RefCell<Option<BTreeMap<String, HostFiles>>>>);
 #[derive(Default)]
 struct HostFiles {
     follower: FileFollower,
-    /// By path.
-    seen: BTreeMap<Vec<u8>, Seen>,
-    look_count: u64,
-    /// The greatest [`Seen::change`] so far.
-    last_change: u64,
-}
-
-struct Seen {
-    /// The number of the file's last change.
-    change: u64,
-    /// The latest look that has found it.
-    look: u64,
+    paths: BTreeSet<Vec<u8>>,
+    /// The number of the disk's first change that no look has seen.
+    next_change: u64,
 }
 
 impl PlainFiles {
@@ -56,7 +50,7 @@ impl PlainFiles {
 
 impl HostFiles {
     fn look(&mut self, project: &str, at_ns: u64, disk: &DiskFiles<'_>) {
-        let Self { follower, seen, look_count, last_change } = self;
+        let Self { follower, paths, next_change } = self;
         if follower.has_given_up() {
             return;
         }
@@ -71,10 +65,9 @@ impl HostFiles {
         };
         if let Some(path) = disk.adopted {
             // A removal may follow before the next look.
-            seen.insert(path.into(), Seen { change: 0, look: *look_count });
+            paths.insert(path.into());
             return note(path, disk.read(path), FileOrigin::Prepared);
         }
-        *look_count += 1;
         let origin = |path: &[u8], is_old: bool| {
             if is_old && disk.may_have_lost {
                 return FileOrigin::Lost { at_ns };
@@ -82,21 +75,28 @@ impl HostFiles {
             let thread = if let [thread] = disk.writers(path)[..] { Some(thread) } else { None };
             FileOrigin::Written { at_ns, thread }
         };
-        let known_change = *last_change;
-        disk.for_each_file(|path, content, change| {
-            let own = Seen { change, look: *look_count };
-            let earlier = match seen.get_mut(path) {
-                Some(known) => Some(std::mem::replace(known, own)),
-                None => seen.insert(path.into(), own),
-            };
-            if disk.may_have_lost || earlier.is_none_or(|earlier| earlier.change != change) {
-                note(path, Some(content), origin(path, change <= known_change));
-            }
-            *last_change = change.max(*last_change);
+        let first_new = *next_change;
+        let since = if disk.may_have_lost { 0 } else { first_new };
+        let file_count = disk.for_each_file(since, &mut |path, content, change| {
+            paths.insert(path.into());
+            note(path, Some(content), origin(path, change < first_new));
+            *next_change = (change + 1).max(*next_change);
         });
-        for (path, _) in seen.extract_if(.., |_, file| file.look != *look_count) {
-            note(&path, None, origin(&path, true));
+        let mut look_count = file_count;
+        // A file that is gone has no number, and neither has an empty one that the disk has adopted.
+        if file_count != paths.len() {
+            let mut gone = std::mem::take(paths);
+            disk.for_each_file(0, &mut |path, content, _| {
+                paths.insert(gone.take(path).unwrap_or_else(|| {
+                    note(path, Some(content), origin(path, false));
+                    path.into()
+                }));
+            });
+            for path in gone {
+                note(&path, None, origin(&path, true));
+            }
+            look_count *= PATH_LOOKS;
         }
-        follower.count_looks(seen.len());
+        follower.count_looks(look_count);
     }
 }

@@ -23,7 +23,8 @@ pub(super) const INCREMENT: &[u8] = b".1.incr.aof";
 pub(super) const LOG: LogKind =
     LogKind { magic: b"*", has_name: |path| path.ends_with(BASE) || path.ends_with(INCREMENT) };
 
-pub(super) const NO_LOG: &str = "it keeps no append-only file, or has rewritten it";
+pub(super) const NO_LOG: &str =
+    "it keeps no append-only file outside takeovers, or has rewritten it";
 
 const CHUNK_BYTES: usize = 1 << 16;
 

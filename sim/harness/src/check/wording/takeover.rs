@@ -157,7 +157,14 @@ impl TakeoverWording<'_> {
         let shown = row_table::cells(field, values, self.secrets);
         [0, 1].map(|side| match values[side] {
             None => "nothing".into(),
-            Some(value) if credential::is_in_record(collection, field, value, false) => {
+            Some(value)
+                if credential::is_in_record(
+                    collection,
+                    field,
+                    value,
+                    self.effect.names_credential,
+                ) =>
+            {
                 row_table::MASKED.into()
             }
             Some(_) => format!("`{}`", shown[side]),

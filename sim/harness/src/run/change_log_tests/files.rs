@@ -16,7 +16,8 @@ use crate::system::AnySystem;
 use crate::time::sleep;
 
 /// `ID` and `MARK` are replaced.
-const WRITES: [&str; 7] = [
+const WRITES: [&str; 8] = [
+    "create /data/a/ID -",
     "write /data/a/ID MARK",
     "append /data/a/ID MARK",
     "append /data/a/list MARK",
@@ -29,6 +30,7 @@ const WRITES: [&str; 7] = [
 fn carry_out(write: &str) -> io::Result<()> {
     fs::create_dir_all("/data/a")?;
     match Vec::from_iter(write.split(' '))[..] {
+        ["create", path, _] => fs::File::create(path).map(drop),
         ["write", path, mark] => fs::write(path, format!("{mark}\n")),
         ["append", path, mark] => {
             writeln!(fs::OpenOptions::new().create(true).append(true).open(path)?, "{mark:.<300}")
@@ -68,7 +70,7 @@ fn the_log_leads_to_the_last_files() {
                 history.state =
                     Some(execution.read_state(history, &Model::default()).unwrap().state);
                 execution.world.read_disk("db", |disk| {
-                    disk.for_each_file(|path, content, _| {
+                    disk.for_each_file(0, &mut |path, content, _| {
                         let path = String::from_utf8(path.into()).unwrap();
                         let file = Record::of_file(&"db".into(), FilePath::new(&path, ""), content);
                         last.insert(ItemId::File { path }, file.into_version());
@@ -77,7 +79,7 @@ fn the_log_leads_to_the_last_files() {
             },
         );
         let [log] = &history.state.as_ref().unwrap().file_logs[..] else { panic!("no log") };
-        let changes = log.changes(&history, usize::MAX, |_, _| true).unwrap();
+        let changes = log.changes(&history, 0, usize::MAX, |_, _| true).unwrap();
         assert!(changes.len() > 100, "{seed:?}");
         loss_count += changes.iter().filter(|change| change.by.is_none()).count();
         let mut folded = BTreeMap::new();

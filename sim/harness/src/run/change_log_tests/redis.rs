@@ -65,15 +65,20 @@ const WRITES: [&str; 44] = [
     "EVAL return(redis.call('set',KEYS[1],ARGV[1],'NX')) 1 own:ID MARK",
 ];
 
-async fn send(commands: &[String]) -> io::Result<()> {
+/// Sends the commands in pipelines of some length.
+async fn send(commands: &[String], length: usize) -> io::Result<()> {
     let mut server = TcpStream::connect("db:6379").await?;
     let mut parser = Parser::new();
-    for command in commands {
+    let encode = |command: &String| {
         let word = |word: &str| Frame::BulkString(Some(Bytes::copy_from_slice(word.as_bytes())));
-        let words = command.split(' ').map(word).collect();
-        server.write_all(&frame_to_bytes(&Frame::Array(Some(words)))).await?;
-        while parser.next_frame().unwrap().is_none() {
-            parser.feed(vec![server.read_u8().await?].into());
+        frame_to_bytes(&Frame::Array(Some(command.split(' ').map(word).collect())))
+    };
+    for pipeline in commands.chunks(length) {
+        server.write_all(&pipeline.iter().map(encode).collect::<Vec<_>>().concat()).await?;
+        for _ in pipeline {
+            while parser.next_frame().unwrap().is_none() {
+                parser.feed(vec![server.read_u8().await?].into());
+            }
         }
     }
     Ok(())
@@ -94,7 +99,7 @@ fn system(seed: Seed) -> AnySystem {
                 commands.insert(0, "SELECT 1".into());
                 commands.extend((round == 5).then(|| "FLUSHDB".into()));
             }
-            send(&commands).await
+            send(&commands, if round % 3 == 0 { commands.len() } else { 1 }).await
         })
     };
     let system = crate::system("changes", move |world| {

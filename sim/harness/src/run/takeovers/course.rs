@@ -88,6 +88,7 @@ impl Course<'_> {
             let fault = Fault::Freeze { host, for_us: HELD_US };
             plan(execution, PlannedFault { trigger: Trigger::At { at_us: 0 }, fault });
         }
+        // The freeze takes effect in the next step.
         execution.wait_until(end_ns)?;
         read(execution, &Model::default())
     }

@@ -52,7 +52,7 @@ enum Fit {
     Same,
 }
 
-/// The calls of a transaction, or a single one. The last has carried them out.
+/// The commands of a transaction, or a single one, each after its call. The last call has carried them out.
 struct Batch {
     calls: Vec<(usize, Command)>,
     arrived_ns: u64,
@@ -74,25 +74,24 @@ pub(super) struct Authors<'a> {
 impl<'a> Authors<'a> {
     pub(super) fn new(run: &'a History, host: &str) -> Self {
         let operations = &run.operations;
-        let batch = |calls: Vec<usize>| {
-            let last = &operations[*calls.last()?];
+        let mut later = Vec::new();
+        for calls in run.transactions() {
+            let Some(last) = calls.last().map(|call| &operations[*call]) else { continue };
             let is_own = last.kind == Kind::Call && last.peer_name() == Some(host);
-            let arrived_ns = last.delivery.arrived_ns.filter(|_| is_own)?;
-            let command = |call: usize| {
-                let operation = &operations[call];
-                let sent = Bytes::from(operation.is_write().then(|| operation.sent.concat())?);
-                let is_vain = redis::has_changed_nothing(&sent, &operation.returned.concat());
-                Some((call, Command::take(&mut sent.clone()).filter(|_| !is_vain)?))
-            };
-            let calls: Vec<_> = calls.into_iter().filter_map(command).collect();
-            (!calls.is_empty() && !last.delivery.is_uncommitted).then(|| Batch {
-                calls,
-                arrived_ns,
-                until_ns: run.closed_ns(last).unwrap_or(u64::MAX),
-                is_answered: last.answered_ns.is_some(),
-            })
-        };
-        let mut later: Vec<_> = run.transactions().into_iter().filter_map(batch).collect();
+            if let Some(arrived_ns) = last.delivery.arrived_ns
+                && is_own
+                && !last.delivery.is_uncommitted
+            {
+                later.extend(units(operations, &calls).into_iter().map(|calls| Batch {
+                    calls,
+                    arrived_ns,
+                    until_ns: run.closed_ns(last).unwrap_or(u64::MAX),
+                    is_answered: last.answered_ns.is_some(),
+                }));
+            }
+        }
+        // The sort is stable, and the first batch of a pipeline must come last.
+        later.reverse();
         later.sort_by_key(|batch| Reverse((batch.arrived_ns, batch.calls[0].0)));
         Self { operations, later, open: Vec::new(), doubtful: BTreeSet::new() }
     }
@@ -118,6 +117,8 @@ impl<'a> Authors<'a> {
         }
         let best_fit = fitting.iter().map(|(_, (fit, _))| *fit).max()?;
         fitting.retain(|(_, (fit, _))| *fit == best_fit);
+        // A pipeline may repeat a command.
+        fitting.dedup_by(|(_, (_, calls)), (_, (_, earlier))| calls == earlier);
         let mut winner = 0;
         if fitting.len() > 1 {
             let words: Vec<_> =
@@ -146,6 +147,32 @@ impl<'a> Authors<'a> {
         let words = commands.iter().flat_map(|command| &command.arguments).take(WORDS_MAX);
         words.filter(|word| texts.iter().any(|text| memmem::find(text, word).is_some())).collect()
     }
+}
+
+/// The commands of some calls that may have written, grouped as the server carries them out. One call may be a pipeline.
+fn units(operations: &[Operation], calls: &[usize]) -> Vec<Vec<(usize, Command)>> {
+    let mut units = vec![Vec::new()];
+    let mut is_queued = false;
+    for &call in calls {
+        let operation = &operations[call];
+        let (sent, replies) = (operation.sent.concat(), operation.returned.concat());
+        for (name, arguments) in redis::effective_commands(&sent, &replies) {
+            match &*name {
+                "MULTI" => is_queued = true,
+                "EXEC" | "DISCARD" => is_queued = false,
+                _ if operation.is_write() => {
+                    let last = units.len() - 1;
+                    units[last].push((call, Command { name, arguments }));
+                }
+                _ => {}
+            }
+            if !is_queued {
+                units.push(Vec::new());
+            }
+        }
+    }
+    units.retain(|unit| !unit.is_empty());
+    units
 }
 
 /// The call of a batch behind each command, in order, after the worst fit among those.

@@ -1,4 +1,4 @@
-//! The commands in Redis's append-only file, and in calls.
+//! The commands in Redis's append-only file.
 
 use bytes::Bytes;
 use resp_rs::resp2::parse_frame;
@@ -12,7 +12,7 @@ pub(super) struct Command {
 
 impl Command {
     /// Takes the first command, if that is whole.
-    pub(super) fn take(bytes: &mut Bytes) -> Option<Self> {
+    fn take(bytes: &mut Bytes) -> Option<Self> {
         let (frame, rest) = parse_frame(bytes.clone()).ok()?;
         let mut words = frame.as_array()?.iter().map(|word| word.as_bytes().cloned());
         let name = String::from_utf8_lossy(&words.next()??).to_ascii_uppercase();

@@ -75,12 +75,17 @@ pub fn accesses(commands: &[u8]) -> Vec<KeyAccess> {
     accesses_of(split(commands))
 }
 
-/// The accesses of a client's commands that may have changed their keys, given the server's `replies`.
-pub fn possible_writes(commands: &[u8], replies: &[u8]) -> Vec<KeyAccess> {
+/// The name and the arguments of each of a client's commands, unless the server's `replies` show that it has changed nothing.
+pub fn effective_commands(commands: &[u8], replies: &[u8]) -> Vec<(String, Vec<Bytes>)> {
     let commands = split(commands);
     let flags = idle::flags(&commands, replies);
     let busy = commands.into_iter().zip(flags).filter(|(_, is_idle)| !is_idle);
-    let mut all = accesses_of(busy.map(|(command, _)| command).collect());
+    busy.map(|(command, _)| command).collect()
+}
+
+/// The accesses of a client's commands that may have changed their keys, given the server's `replies`.
+pub fn possible_writes(commands: &[u8], replies: &[u8]) -> Vec<KeyAccess> {
+    let mut all = accesses_of(effective_commands(commands, replies));
     all.retain(|access| access.change != Change::Read || access.sets_expiry);
     all
 }

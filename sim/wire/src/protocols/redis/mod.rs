@@ -15,7 +15,8 @@ use bytes::Bytes;
 use resp_rs::resp3::parse_frame;
 
 pub use self::access::{
-    KeyAccess, accesses, has_changed_nothing, may_write_any_key, operands, possible_writes,
+    KeyAccess, accesses, effective_commands, has_changed_nothing, may_write_any_key, operands,
+    possible_writes,
 };
 use self::command::is_among;
 pub use self::command::script;
