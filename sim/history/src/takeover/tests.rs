@@ -907,10 +907,11 @@ fn verdict_beside_rival(late: &str, [sender, rival]: [&str; 2]) -> &'static str 
         own.operations[place].request.clone_from(&call.request);
         call.thread = Some(2);
     }
+    let usual = Arc::new(usual);
     judged(&Ends {
         own: own.into(),
         twin: taken_over("passed", |_| {}).into(),
-        references: vec![Arc::new(usual); 2],
+        references: vec![usual; 2],
         is_destination: false,
     })
 }

@@ -55,7 +55,7 @@ impl<'a> DiskFiles<'a> {
                         }
                     }
                     Kind::Directory(_) => {
-                        pending.push((*entry, [&path[..], name].concat(), change))
+                        pending.push((*entry, [&path[..], name].concat(), change));
                     }
                     Kind::Link(_) | Kind::Socket => {}
                 }

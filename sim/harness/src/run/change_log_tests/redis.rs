@@ -99,7 +99,14 @@ fn system(seed: Seed) -> AnySystem {
                 commands.insert(0, "SELECT 1".into());
                 commands.extend((round == 5).then(|| "FLUSHDB".into()));
             }
-            send(&commands, if round % 3 == 0 { commands.len() } else { 1 }).await
+            if round % 3 > 0 {
+                return send(&commands, 1).await;
+            }
+            // A pipeline that blocks leaves a doubt about the calls beside it.
+            if (name, round) != (WRITERS[0], 9) {
+                commands.retain(|command| !command.starts_with('B'));
+            }
+            send(&commands, commands.len().max(1)).await
         })
     };
     let system = crate::system("changes", move |world| {
@@ -144,6 +151,6 @@ fn the_log_leads_to_the_last_keys_and_names_each_author() {
             }
         }
         assert!(change_count > 100, "{seed:?}: {change_count} changes");
-        assert!(doubtful_count * 20 < change_count, "{seed:?}: {doubtful_count} doubts");
+        assert!(doubtful_count * 10 < change_count, "{seed:?}: {doubtful_count} doubts");
     }
 }

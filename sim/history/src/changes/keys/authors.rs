@@ -59,6 +59,8 @@ struct Batch {
     /// The time of its answer, or else of the server's next stop.
     until_ns: u64,
     is_answered: bool,
+    /// Whether those times do not show its turn, as in a pipeline with a blocking command.
+    is_untimed: bool,
 }
 
 /// The calls to one server that have not yet been found to be an author.
@@ -82,7 +84,11 @@ impl<'a> Authors<'a> {
                 && is_own
                 && !last.delivery.is_uncommitted
             {
+                let blocks = last.request.as_ref().is_some_and(|request| request.blocks);
+                let is_untimed =
+                    blocks && redis::effective_commands(&last.sent.concat(), &[]).len() > 1;
                 later.extend(units(operations, &calls).into_iter().map(|calls| Batch {
+                    is_untimed,
                     calls,
                     arrived_ns,
                     until_ns: run.closed_ns(last).unwrap_or(u64::MAX),
@@ -111,9 +117,22 @@ impl<'a> Authors<'a> {
         // blocked, or has met a closed connection.
         if let Some(first_ns) = answers_ns.min() {
             fitting.retain(|(place, _)| match &self.open[*place] {
+                Batch { is_untimed: true, .. } => true,
                 Batch { is_answered: true, until_ns, .. } => *until_ns <= first_ns + TURN_NS,
                 Batch { arrived_ns, .. } => at_ns <= arrived_ns + TURN_NS,
             });
+        }
+        if fitting.iter().any(|(place, _)| self.open[*place].is_untimed) {
+            let calls = fitting.iter().flat_map(|(place, _)| &self.open[*place].calls);
+            let calls: BTreeSet<_> = calls.map(|(call, _)| *call).collect();
+            // Any of them may have a later unit, so all stay open.
+            if calls.len() > 1 {
+                self.doubtful.extend(calls);
+                for (place, _) in &fitting {
+                    self.open[*place].is_untimed = true;
+                }
+                return fitting.pop().map(|(_, (_, calls))| calls);
+            }
         }
         let best_fit = fitting.iter().map(|(_, (fit, _))| *fit).max()?;
         fitting.retain(|(_, (fit, _))| *fit == best_fit);
