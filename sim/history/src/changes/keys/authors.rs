@@ -59,6 +59,8 @@ struct Batch {
     /// The time of its answer, or else of the server's next stop.
     until_ns: u64,
     is_answered: bool,
+    /// Whether it waits for data, as `BRPOP` does.
+    blocks: bool,
     /// Whether those times do not show its turn, as in a pipeline with a blocking command.
     is_untimed: bool,
 }
@@ -88,11 +90,12 @@ impl<'a> Authors<'a> {
                 let is_untimed =
                     blocks && redis::effective_commands(&last.sent.concat(), &[]).len() > 1;
                 later.extend(units(operations, &calls).into_iter().map(|calls| Batch {
-                    is_untimed,
                     calls,
                     arrived_ns,
                     until_ns: run.closed_ns(last).unwrap_or(u64::MAX),
                     is_answered: last.answered_ns.is_some(),
+                    blocks,
+                    is_untimed,
                 }));
             }
         }
@@ -111,17 +114,7 @@ impl<'a> Authors<'a> {
         let mut fitting: Vec<_> = (0..self.open.len())
             .filter_map(|place| Some((place, assign(&self.open[place], commands)?)))
             .collect();
-        let batches = fitting.iter().map(|(place, _)| &self.open[*place]);
-        let answers_ns = batches.filter(|batch| batch.is_answered).map(|batch| batch.until_ns);
-        // The server answers all that it has carried out before it goes on. A call that has long lacked its answer is
-        // blocked, or has met a closed connection.
-        if let Some(first_ns) = answers_ns.min() {
-            fitting.retain(|(place, _)| match &self.open[*place] {
-                Batch { is_untimed: true, .. } => true,
-                Batch { is_answered: true, until_ns, .. } => *until_ns <= first_ns + TURN_NS,
-                Batch { arrived_ns, .. } => at_ns <= arrived_ns + TURN_NS,
-            });
-        }
+        self.drop_waiting(&mut fitting, at_ns);
         if fitting.iter().any(|(place, _)| self.open[*place].is_untimed) {
             let calls = fitting.iter().flat_map(|(place, _)| &self.open[*place].calls);
             let calls: BTreeSet<_> = calls.map(|(call, _)| *call).collect();
@@ -151,11 +144,29 @@ impl<'a> Authors<'a> {
             if !(0..fitting.len()).all(is_beaten) {
                 let calls = fitting.iter().flat_map(|(place, _)| &self.open[*place].calls);
                 self.doubtful.extend(calls.map(|(call, _)| call));
+                // The others stay open for longer, in case the next unit is this one's.
+                winner =
+                    (0..fitting.len()).min_by_key(|one| self.open[fitting[*one].0].until_ns)?;
             }
         }
         let (place, (_, calls)) = fitting.swap_remove(winner);
         self.open.remove(place);
         Some(calls)
+    }
+
+    /// Removes the batches that only wait at some time. Each is given by its place among the open ones.
+    fn drop_waiting<T>(&self, fitting: &mut Vec<(usize, T)>, at_ns: u64) {
+        let batches = fitting.iter().map(|(place, _)| &self.open[*place]);
+        let answered = batches.filter(|batch| batch.is_answered);
+        let has_answer = answered.clone().next().is_some();
+        let woken = answered.filter(|batch| batch.blocks && !batch.is_untimed);
+        let first_ns = woken.map(|batch| batch.until_ns).min().unwrap_or(u64::MAX);
+        // Blocked calls are served in turn. One that has long lacked its answer is blocked, or has met a closed connection.
+        fitting.retain(|(place, _)| match &self.open[*place] {
+            Batch { is_untimed: true, .. } | Batch { is_answered: true, blocks: false, .. } => true,
+            Batch { is_answered: true, until_ns, .. } => *until_ns - first_ns <= TURN_NS,
+            Batch { arrived_ns, .. } => !has_answer || at_ns <= arrived_ns + TURN_NS,
+        });
     }
 
     /// The arguments of a unit that a batch has sent or received.
