@@ -61,7 +61,7 @@ struct Batch {
     is_answered: bool,
     /// Whether it waits for data, as `BRPOP` does.
     blocks: bool,
-    /// Whether those times do not show its turn, as in a pipeline with a blocking command.
+    /// Whether those times do not show its turn, as in a pipeline with a blocking command, or after a doubt.
     is_untimed: bool,
 }
 
@@ -115,17 +115,11 @@ impl<'a> Authors<'a> {
             .filter_map(|place| Some((place, assign(&self.open[place], commands)?)))
             .collect();
         self.drop_waiting(&mut fitting, at_ns);
-        if fitting.iter().any(|(place, _)| self.open[*place].is_untimed) {
-            let calls = fitting.iter().flat_map(|(place, _)| &self.open[*place].calls);
-            let calls: BTreeSet<_> = calls.map(|(call, _)| *call).collect();
-            // Any of them may have a later unit, so all stay open.
-            if calls.len() > 1 {
-                self.doubtful.extend(calls);
-                for (place, _) in &fitting {
-                    self.open[*place].is_untimed = true;
-                }
-                return fitting.pop().map(|(_, (_, calls))| calls);
-            }
+        let batches = || fitting.iter().map(|(place, _)| &self.open[*place]);
+        let calls: BTreeSet<_> =
+            batches().flat_map(|batch| &batch.calls).map(|(call, _)| *call).collect();
+        if calls.len() > 1 && batches().any(|batch| batch.is_untimed) {
+            return self.doubt(fitting);
         }
         let best_fit = fitting.iter().map(|(_, (fit, _))| *fit).max()?;
         fitting.retain(|(_, (fit, _))| *fit == best_fit);
@@ -135,23 +129,28 @@ impl<'a> Authors<'a> {
         if fitting.len() > 1 {
             let words: Vec<_> =
                 fitting.iter().map(|(place, _)| self.words(&self.open[*place], commands)).collect();
-            let rank = |one: &usize| (words[*one].len(), self.open[fitting[*one].0].is_answered);
-            winner = (0..fitting.len()).rev().max_by_key(rank)?;
+            winner = (0..fitting.len()).max_by_key(|one| words[*one].len())?;
             let is_beaten = |other: usize| {
                 other == winner
                     || words[other].is_subset(&words[winner]) && words[other] != words[winner]
             };
             if !(0..fitting.len()).all(is_beaten) {
-                let calls = fitting.iter().flat_map(|(place, _)| &self.open[*place].calls);
-                self.doubtful.extend(calls.map(|(call, _)| call));
-                // The others stay open for longer, in case the next unit is this one's.
-                winner =
-                    (0..fitting.len()).min_by_key(|one| self.open[fitting[*one].0].until_ns)?;
+                return self.doubt(fitting);
             }
         }
         let (place, (_, calls)) = fitting.swap_remove(winner);
         self.open.remove(place);
         Some(calls)
+    }
+
+    /// Credits a unit to any of the batches that fit it. Each may still have its own, so all stay open.
+    fn doubt(&mut self, mut fitting: Vec<(usize, (Fit, Vec<usize>))>) -> Option<Vec<usize>> {
+        for (place, _) in &fitting {
+            let batch = &mut self.open[*place];
+            batch.is_untimed = true;
+            self.doubtful.extend(batch.calls.iter().map(|(call, _)| call));
+        }
+        fitting.pop().map(|(_, (_, calls))| calls)
     }
 
     /// Removes the batches that only wait at some time. Each is given by its place among the open ones.
