@@ -135,12 +135,14 @@ impl<'a> OldAttempt<'a> {
     /// Whether the peer of a call reports all that it has changed.
     pub(super) fn is_logged(&self, index: usize) -> bool {
         let history = self.run.history;
-        let Some(peer) = &self.run.call(index).peer else { return false };
+        let call = self.run.call(index);
+        let Some(peer) = &call.peer else { return false };
         let mut file_logs = history.state.iter().flat_map(|state| &state.file_logs);
         peer.kind == HostKind::StandIn
             || history.logs_every_row_of(index)
             || self.key_changes.contains_key(&peer.name)
-            || file_logs.any(|log| log.host.name == peer.name)
+            // The plain files of a database server do not show its data.
+            || call.delivery.store.is_none() && file_logs.any(|log| log.host.name == peer.name)
     }
 }
 

@@ -12,7 +12,7 @@ use crate::rows::{Row, Table};
 use crate::text::group;
 
 impl OldAttempt<'_> {
-    /// One change for each item, with only the values that the attempt itself has set, added or removed.
+    /// One change for each item and each kind of evidence, with only the values that the attempt itself has set, added or removed.
     ///
     /// `before` is the run when the worker resumes, and `snapshot` its state.
     pub(super) fn logged_changes(
@@ -23,10 +23,10 @@ impl OldAttempt<'_> {
     ) -> Result<Vec<LateChange>, NotJudged> {
         let mut own = self.changes_by_calls();
         own.extend(self.changes_on_disks(twin)?);
-        let items = group(own.iter().enumerate(), |(place, OwnChange { change, .. })| {
+        let items = group(own.iter().enumerate(), |(place, OwnChange { change, evidence, .. })| {
             // Nothing shows which changes of a table without a key belong together.
             let is_keyless = matches!(&change.item, ItemId::Row(key) if key.is_empty());
-            (&change.store, &change.collection, &change.item, is_keyless.then_some(*place))
+            (&change.store, &change.collection, &change.item, *evidence, is_keyless.then_some(*place))
         });
         let changes = items.into_values().filter_map(|versions| {
             self.joined(versions.into_iter().map(|(_, own)| own).collect(), before, snapshot)
@@ -58,8 +58,6 @@ impl OldAttempt<'_> {
         if versions.iter().any(|own| !own.change.is_expiry) {
             versions.retain(|own| !own.change.is_expiry);
         }
-        let evidence = versions.iter().map(|own| own.evidence).max()?;
-        versions.retain(|own| own.evidence == evidence);
         let (first, last) = (&versions.first()?.change, versions.last()?);
         let mut old = first.before.clone();
         if let Some(old) = &mut old {
@@ -75,7 +73,7 @@ impl OldAttempt<'_> {
             before: old,
             after: new,
             call: last.call,
-            evidence,
+            evidence: last.evidence,
             logged: Some(last.change.clone()),
         })
     }

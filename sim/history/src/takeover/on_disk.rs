@@ -1,8 +1,9 @@
 //! What the old attempt has made its servers write to their own disks, in SQLite or in plain files.
 //!
 //! The log has the thread and the time of such a write, but no call. It is the attempt's if one of its requests
-//! [is behind it](crate::changes), unless the twin has it too. For example, a timer that saves a counter during a late
-//! request does so at about that time if the worker never resumes.
+//! [is behind it](crate::changes), unless the twin writes the same values. For example, a timer that saves a counter during
+//! a late request does so at about that time if the worker never resumes. If the twin gives those fields other values,
+//! either may have made the write, so the ends of the two runs decide.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -58,18 +59,17 @@ impl OldAttempt<'_> {
             // Without a rival, the twin's request is the successor's, which may well write the same fields.
             let alike = usual.iter().filter(|other| {
                 other.is_of_same_item(&change)
+                    && other.after.is_some() == change.after.is_some()
                     && other.at_ns.abs_diff(change.at_ns) <= WRITE_BEHIND_NS
                     && (!rivals.is_empty() || !serves_write(&twin, &received_by_twin, other))
             });
-            let usual_fields: BTreeSet<_> =
-                alike.flat_map(|other| other.differences().into_keys()).collect();
-            if change.differences().keys().all(|field| usual_fields.contains(field)) {
-                return None;
-            }
-            let evidence = if rivals.iter().any(|rival| self.is_for_worker(*rival)) {
-                Evidence::SharedWithWorker
-            } else {
-                Evidence::Exclusive
+            let evidence = match overlap(&change, alike) {
+                Overlap::Values => return None,
+                _ if rivals.iter().any(|rival| self.is_for_worker(*rival)) => {
+                    Evidence::SharedWithWorker
+                }
+                Overlap::Fields => Evidence::SharedWithOthers,
+                Overlap::None => Evidence::Exclusive,
             };
             Some(OwnChange { change, call, evidence })
         });
@@ -96,8 +96,77 @@ impl OldAttempt<'_> {
     }
 }
 
+/// How much of a change some others of its item have too.
+#[derive(PartialEq, Eq, Debug)]
+enum Overlap {
+    None,
+    /// They change each of its fields.
+    Fields,
+    /// They also write each of its values.
+    Values,
+}
+
+fn overlap<'a>(change: &StoreChange, others: impl Iterator<Item = &'a StoreChange>) -> Overlap {
+    let others: Vec<_> = others.map(StoreChange::differences).collect();
+    if others.is_empty() {
+        return Overlap::None;
+    }
+    let mut overlap = Overlap::Values;
+    for (field, [_, gained]) in change.differences() {
+        let sides: Vec<_> = others.iter().filter_map(|other| other.get(field)).collect();
+        if sides.is_empty() {
+            return Overlap::None;
+        }
+        let is_written = |value: &&str| sides.iter().any(|[_, usual]| usual.contains(value));
+        let is_cleared = sides.iter().any(|[_, usual]| usual.is_empty());
+        if !gained.iter().all(is_written) || gained.is_empty() && !is_cleared {
+            overlap = Overlap::Fields;
+        }
+    }
+    overlap
+}
+
 /// Whether the thread behind a change was handling a request that writes.
 fn serves_write(run: &History, received: &Received<'_>, change: &StoreChange) -> bool {
     let thread = change.by.as_ref().and_then(|by| by.thread);
     received.open(thread, change.at_ns).into_iter().any(|request| run.operations[request].writes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::changes::Version;
+
+    /// A change of one file, from and to such fields as `state=done ticks=4`.
+    fn change(before: &str, after: &str) -> StoreChange {
+        let version = |fields: &str| -> Option<Version> {
+            let pairs = fields.split_whitespace().filter_map(|field| field.split_once('='));
+            Some(pairs.map(|(name, value)| (name.into(), vec![value.into()])).collect())
+        };
+        StoreChange {
+            store: "api".into(),
+            collection: "/data/job.json".into(),
+            item: ItemId::File { path: "/data/job.json".into() },
+            before: version(before),
+            after: version(after),
+            at_ns: 0,
+            by: None,
+            is_expiry: false,
+        }
+    }
+
+    #[test]
+    fn only_equal_values_in_the_twin_explain_a_write() {
+        for (own, twin, expected) in [
+            ("state=new ticks=4", Some("state=new ticks=4"), Overlap::Values),
+            ("state=stale ticks=3", Some("state=done ticks=3"), Overlap::Fields),
+            ("ticks=3", Some("state=done ticks=3"), Overlap::Fields),
+            ("state=stale ticks=4", Some("state=new ticks=4"), Overlap::None),
+            ("state=new ticks=3", None, Overlap::None),
+        ] {
+            let [own, twin] = [Some(own), twin]
+                .map(|after| after.map(|after| change("state=new ticks=3", after)));
+            assert_eq!(overlap(&own.unwrap(), twin.iter()), expected, "{twin:?}");
+        }
+    }
 }

@@ -927,9 +927,9 @@ fn without_a_log_a_late_write_counts_if_it_can_have_made_the_change() {
         ("CALL finish", ["a", SETS_OTHER], "failure"),
         ("CALL finish", ["a", "CALL check_in"], "question"),
         (SETS_RESULT, ["a", SETS_RESULT], "question"),
-        (SETS_OTHER, ["web", SETS_RESULT], "holds"),
-        ("INSERT endings | 1", ["web", "CALL list"], "holds"),
-        // Either may have a trigger.
+        // It may have a trigger.
+        (SETS_OTHER, ["web", SETS_RESULT], "failure"),
+        ("INSERT endings | 1", ["web", "CALL list"], "failure"),
         ("INSERT endings | 1", ["web", SETS_OTHER], "failure"),
     ] {
         assert_eq!(verdict_beside_rival(late, rival), expected, "{late}; {rival:?}");
@@ -939,7 +939,7 @@ fn without_a_log_a_late_write_counts_if_it_can_have_made_the_change() {
 #[test]
 fn a_row_that_another_host_may_have_changed_during_the_read_does_not_fail_a_destination() {
     const LATE: &str = "UPDATE jobs SET result = ? | result=lost id=1";
-    for (late, expected) in [("INSERT jobs | id=2", "holds"), (LATE, "not judged")] {
+    for late in ["INSERT jobs | id=2", LATE] {
         let mut own = taken_over("lost", |script| {
             finish(script, "a", 1, 0);
             script.sql("a", late, 1);
@@ -955,7 +955,7 @@ fn a_row_that_another_host_may_have_changed_during_the_read_does_not_fail_a_dest
             references: vec![usual(1, &["jobs: id result"]).into()],
             is_destination: true,
         };
-        assert_eq!(judged(&ends), expected, "{late}");
+        assert_eq!(judged(&ends), "not judged", "{late}");
     }
 }
 

@@ -86,12 +86,10 @@ impl OldAttempt<'_> {
                 && ttl_ns.is_some_and(|ttl_ns| ttl_ns <= read_ns.saturating_sub(started.end_ns));
             let other_aim = concurrent.iter().filter_map(|index| aim(*index)).max();
             let other_aim = if may_have_expired { Some(Aim::AtItem) } else { other_aim };
-            // A call that may make a change is likelier than the trigger of one that writes something else.
+            // Beside a call that names the item, only one that may make the change is a rival.
             let least = own_aim.min(Aim::Anywhere);
             let evidence = if other_aim < Some(least) {
                 Evidence::Exclusive
-            } else if own_aim == Aim::Elsewhere && other_aim > Some(Aim::Elsewhere) {
-                continue;
             } else if of_worker.iter().any(|index| aim(*index) >= Some(least)) {
                 Evidence::SharedWithWorker
             } else {

@@ -164,7 +164,10 @@ impl Judge<'_> {
         if let Some(effect) = self.other_result(&changes, &unseen)? {
             return Ok(self.broken(effect));
         }
-        if changes.iter().any(|change| change.is_shared() && change.call.at_destination.is_some()) {
+        let may_have_landed = |change: &LateChange| {
+            change.is_shared() && change.call.at_destination.is_some() && !change.fields().is_empty()
+        };
+        if changes.iter().any(may_have_landed) {
             return Err(NotJudged::SharedChange);
         }
         let mut peers = BTreeSet::new();
@@ -242,11 +245,13 @@ impl Judge<'_> {
         let peers =
             self.old.unlogged_writes().filter_map(|late| self.call(late.index).peer.as_ref());
         let roles: BTreeSet<_> = peers.map(|peer| &peer.role).collect();
+        if roles.is_empty() {
+            return Ok(Vec::new());
+        }
         let end_ns = self.old.end_ns();
         let after = self.snapshot(&self.scenes.after);
-        if roles.is_empty()
-            || end_ns <= self.scenes.after.end_ns
-                && self.before.is_like(&after, |id| roles.contains(&id.role))
+        if end_ns <= self.scenes.after.end_ns
+            && self.before.is_like(&after, |id| roles.contains(&id.role))
         {
             return Ok(Vec::new());
         }

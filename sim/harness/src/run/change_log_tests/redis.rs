@@ -151,6 +151,6 @@ fn the_log_leads_to_the_last_keys_and_names_each_author() {
             }
         }
         assert!(change_count > 100, "{seed:?}: {change_count} changes");
-        assert!(doubtful_count * 10 < change_count, "{seed:?}: {doubtful_count} doubts");
+        assert!(doubtful_count * 20 < change_count, "{seed:?}: {doubtful_count} doubts");
     }
 }
