@@ -67,6 +67,7 @@ impl Draft {
             results.classes.push(class);
         }
         results.save_questions(&plan_directory, None, &reports::replay_command);
+        let reviewed = reports::review_outcomes(&mut results, &plan_directory);
         let json = |results: &Results| match part.clone() {
             Some((identity, shard)) => {
                 ShardFile::new(identity, shard, ShardState::Finished(results.clone().into()))
@@ -78,7 +79,7 @@ impl Draft {
         if let Some(journal) = journal {
             journal.close((!results.was_interrupted()).then(|| json(&results)))?;
         }
-        verdict
+        reviewed.and(verdict)
     }
 }
 

@@ -1,6 +1,6 @@
 //! A command-line interface for any system under test.
 //!
-//! [`main`] gives your binary the subcommands `run`, `sweep`, `merge`, `replay`, `accept`,
+//! [`main`] gives your binary the subcommands `run`, `sweep`, `merge`, `replay`, `review`, `accept`,
 //! `sites`, `situations`, `completions` and `man`:
 //!
 //! ```no_run
@@ -50,6 +50,7 @@ pub mod recording;
 pub mod replay;
 mod reports;
 mod resources;
+pub mod review;
 pub mod run;
 pub mod sites;
 pub mod situations;
@@ -113,6 +114,7 @@ enum Command {
     Sites(sites::Arguments),
     Merge(merge::Arguments),
     Replay(replay::Arguments),
+    Review(review::Arguments),
     Accept(accept::Arguments),
     Situations(situations::Arguments),
     Completions(manual::Completions),
@@ -136,6 +138,7 @@ pub fn main(system: impl Into<AnySystem>) -> ExitCode {
             .and_then(|sweep| sweep::run(arguments, sweep)),
         Command::Sites(arguments) => sweep().and_then(|sweep| sites::run(arguments, sweep)),
         Command::Merge(arguments) => merge::run(arguments),
+        Command::Review(arguments) => review::run(arguments),
         Command::Replay(arguments) => {
             let of_plan = |file: &str, saved: &SavedPlan| {
                 system.is_of(file, saved)?;

@@ -88,6 +88,7 @@ pub fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         results.classes.push(class);
     }
     results.save_questions(&plan_directory, None, &reports::replay_command);
+    saves.push(reports::review_outcomes(&mut results, &plan_directory));
     let verdict = arguments.reports.write(&mut results, &Results::to_json);
     verdict.and_then(|verdict| output::all_written(saves).map(|()| verdict))
 }

@@ -9,6 +9,7 @@ use holdover_harness::plan::{PlanError, SavedPlan, directory};
 use holdover_harness::report::actions::JobReport;
 use holdover_harness::report::case::{self, Case};
 use holdover_harness::report::{json, receipts, terminal};
+use holdover_harness::review::AnswerFile;
 
 use crate::cases::CaseFiles;
 use crate::exec::Exec;
@@ -95,7 +96,7 @@ pub fn run(
         return replay_all(arguments, Path::new(target.unwrap_or(directory::DEFAULT)), system);
     }
     let target = target.expect("a target is required without --all");
-    let (of_run, shown, file) = if let Ok(seed) = target.parse() {
+    let (of_run, mut shown, file) = if let Ok(seed) = target.parse() {
         if arguments.update {
             return Err(
                 "--update rewrites saved plans; expected a file or --all, not a seed".into()
@@ -125,6 +126,8 @@ pub fn run(
         let shown = replay(&system, saved).map_err(|error| error.in_file(file))?;
         (system, shown, Some(Path::new(target)))
     };
+    let plan_directory = file.map_or_else(|| directory::choose(None), directory::of_plan);
+    let is_accepted = shown.review_outcomes(&AnswerFile::of(&plan_directory, &of_run.name()))?;
     if arguments.json {
         shown.saved.program_warning().inspect(|warning| crate::note(warning));
         let report = json::Examined::new(json::replay(&shown, file), &shown);
@@ -150,7 +153,7 @@ pub fn run(
         update.map(drop).map_err(Problem::from),
         cases,
     ])?;
-    Ok(if holds(&replayed[0]) { Verdict::Holds } else { Verdict::Found })
+    Ok(if holds(&replayed[0]) && is_accepted { Verdict::Holds } else { Verdict::Found })
 }
 
 fn write_receipts(directory: &Path, shown: &Shown) -> Result<(), Problem> {

@@ -10,6 +10,7 @@ use holdover_events::text::{one_line, shell_word};
 use holdover_harness::report::actions::JobReport;
 use holdover_harness::report::case::{self, Case};
 use holdover_harness::report::html;
+use holdover_harness::review::AnswerFile;
 use holdover_harness::sweep::Results;
 
 use crate::cases::CaseFiles;
@@ -108,6 +109,12 @@ pub(crate) fn saved_or_printed(
     file: Result<PathBuf, PlanError>,
 ) -> Result<PathBuf, Problem> {
     Ok(file.inspect_err(|_| output::verbatim(&(plan.to_toml() + "\n")))?)
+}
+
+/// Applies the user's answers, and leaves the open outcomes for `review`.
+pub(crate) fn review_outcomes(results: &mut Results, plan_directory: &Path) -> Result<(), Problem> {
+    let file = AnswerFile::of(plan_directory, results.system());
+    Ok(results.review_outcomes(&file, plan_directory, None, &replay_command)?)
 }
 
 /// Formats a saved plan's path and its replay command.

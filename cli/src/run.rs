@@ -14,6 +14,7 @@ use holdover_harness::plan::{Expected, SavedPlan, directory};
 use holdover_harness::report::actions::JobReport;
 use holdover_harness::report::case::{Came, Case};
 use holdover_harness::report::{annotation, once, stream};
+use holdover_harness::review::AnswerFile;
 use holdover_harness::sweep::Once;
 
 use crate::progress::Watch;
@@ -27,7 +28,7 @@ const SILENCE: Duration = Duration::from_millis(500);
 /// Run the system once, and show each host's output with its simulated time.
 ///
 /// Without --fault, no fault is injected. Exits with 0 if every rule was checked and holds, with 1 if
-/// one is broken or not checked or a fault did not take effect, and with 2 on invalid input.
+/// one is broken or not checked, an outcome needs review or a fault did not take effect, and with 2 on invalid input.
 #[derive(clap::Args, Clone)]
 #[command(after_help = "\
 Examples (after the program name):
@@ -96,7 +97,7 @@ pub fn run(arguments: &Arguments, system: AnySystem) -> Result<Verdict, Problem>
             if let Some(failure) = unconfirmed {
                 return report_unconfirmed(&failure, target.as_deref());
             }
-            say(&format!("INCOMPLETE {}: the run was interrupted", one_line(&name)));
+            say(&format!("STOPPED {}: the run was interrupted", one_line(&name)));
             return Ok(Verdict::Found);
         }
         // A run that hung keeps its sender, so only the thread shows the end.
@@ -159,7 +160,9 @@ fn execute(
         stream::attach(world, &watched, page, move |line| drop(lines.send(Message::Line(line))));
     };
     let on_failure = |failure| drop(sender.send(Message::Unconfirmed(Box::new(failure))));
-    let result = Once::run(system, &plan, target.is_some(), watch, on_failure)?;
+    let mut result = Once::run(system, &plan, target.is_some(), watch, on_failure)?;
+    let plan_directory = directory::choose(target.as_deref().filter(|target| !is_file(target)));
+    result.review_outcomes(&AnswerFile::of(&plan_directory, &system.name()))?;
     let _ = sender.send(Message::Phase("writing the report"));
     let file = target.as_ref().filter(|_| result.tests_its_faults());
     let file = file.map(|target| save(&result.shown.saved, target)).transpose();

@@ -299,6 +299,8 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     let named = arguments.save.as_deref();
     sweep =
         sweep.corpus(named.unwrap_or(Path::new(directory::DEFAULT))).stopped_by(interrupt::flag()?);
+    // A mistake in the answers must not wait for the end of a long sweep.
+    sweep.answer_file().load()?;
 
     // Print the header first, so that the log identifies the sweep even if the process dies.
     let mut headline = match arguments.duration {
@@ -511,7 +513,11 @@ fn run_with_progress(
     let total = execution.runs();
     let (outcome, results) = execution.finish(is_out_of_time);
     let is_cut_short = is_out_of_time && outcome.runs < total;
-    if is_cut_short && arguments.ends_at_once() && outcome.found_nothing() && !results.holds() {
+    if is_cut_short
+        && arguments.ends_at_once()
+        && outcome.found_nothing()
+        && results.lacks_evidence()
+    {
         crate::note(
             "ending early, because nothing can be checked; a range such as --seeds 0..100 would still \
              look for crash loops and hangs",

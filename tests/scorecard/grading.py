@@ -15,6 +15,7 @@ RANKS = {
     Result.FOUND: 4,
     Result.PASSED: 4,
     Result.ASKED: 3,
+    Result.UNDECIDED: 3,
     Result.NEEDLESS_QUESTION: 3,
     Result.NOT_CHECKED: 2,
     Result.MISSED: 1,
@@ -47,6 +48,8 @@ class Observation:
     digest: str = ""
     failures: list[Failure] = field(default_factory=list)
     rules_in_question: list[str] = field(default_factory=list)
+    # The ids of the outcomes that need review.
+    outcomes: list[str] = field(default_factory=list)
     # Whether holdover has withheld its pass for lack of evidence.
     is_incomplete: bool = False
     # The report, with its questions and notes. It is only for readers.
@@ -86,6 +89,8 @@ def grade(case: Case, observation: Observation) -> Result:
         return Result.ASKED
     if observation.failures:
         return Result.WRONG_CAUSE
+    if observation.outcomes:
+        return Result.UNDECIDED
     return Result.NOT_CHECKED if observation.is_incomplete else Result.MISSED
 
 

@@ -13,6 +13,7 @@ ROOT = HERE.parent.parent
 class Result(StrEnum):
     FOUND = "found"
     ASKED = "asked"
+    UNDECIDED = "undecided"
     NOT_CHECKED = "not-checked"
     WRONG_CAUSE = "wrong-cause"
     MISSED = "missed"

@@ -20,7 +20,8 @@ SWEEP_TIMEOUT_S = 7200
 REPLICAS = [("worker-1", "worker-2"), ("worker-2", "worker-1")]
 
 # `run` has no JSON output. Its saved plan has the finding, and these status lines have the rest.
-VERDICT = re.compile(r"^(HOLDS|PARTIAL|INCOMPLETE|FAILS) ", re.MULTILINE)
+VERDICT = re.compile(r"^(HOLDS|PARTIAL|UNDECIDED|FAILS) ", re.MULTILINE)
+OUTCOME = re.compile(r"^REVIEW (\w+): ", re.MULTILINE)
 IN_QUESTION = re.compile(r"^rule (\S+): has an open question", re.MULTILINE)
 DIVERGES = re.compile(r"^FAILS \S+: the run is nondeterministic", re.MULTILINE)
 NOT_INJECTED = re.compile(r"^NOT INJECTED: .*", re.MULTILINE)
@@ -41,6 +42,7 @@ def start(
     environment = {**os.environ, **project.environment, "COLUMNS": "100"}
     # An expected failure must not become an annotation.
     environment.pop("GITHUB_ACTIONS", None)
+    environment.pop("HOLDOVER_ACCEPT", None)
     return subprocess.Popen(
         ["timeout", "--foreground", "--signal=KILL", str(timeout_s), project.holdover, *arguments],
         cwd=project.directory,
@@ -78,10 +80,13 @@ def decode_run(output: str, saved_plan: str | None) -> Observation:
     # An empty line separates the programs' output from the report.
     report = f"\n{output}".partition("\n\n")[2].splitlines()
     in_question = IN_QUESTION.findall(output)
+    outcomes = OUTCOME.findall(output)
+    is_unjudged = verdict[1] == "UNDECIDED" and not outcomes
     observation = Observation(
         digest=expected["digest"],
         rules_in_question=in_question,
-        is_incomplete=verdict[1] == "INCOMPLETE" or (verdict[1] == "PARTIAL" and not in_question),
+        outcomes=outcomes,
+        is_incomplete=is_unjudged or (verdict[1] == "PARTIAL" and not in_question),
         # The instructions name the binary, which differs between two builds.
         text=[line for line in report if not line.startswith("replay with: ")],
     )
@@ -144,7 +149,7 @@ def run_exact_faults(case: Case, project: Project) -> Observation:
         observations.append(observation)
     if not observations:
         raise refusals[0]
-    return max(observations, key=lambda observation: len(observation.rules_in_question))
+    return max(observations, key=lambda one: (len(one.rules_in_question), len(one.outcomes)))
 
 
 def fault_kinds(saved_plan: str) -> list[str]:
@@ -169,12 +174,15 @@ def decode_sweep(report: dict[str, Any], cpu_s: float) -> Observation:
     core = report["core_faults"]
     has_blind_spot = report["verdict"] == "partial" and core["tried"] == core["total"]
     questions = [f"{question['question']} {question['faults']}" for question in report["questions"]]
+    outcomes = report["outcomes"]["open"]
+    lacks_evidence = report["shortfall"] is not None and report["verdict"] != "undecided"
     return Observation(
         digest=report["digest"],
         failures=failures,
         rules_in_question=[question["rule"] for question in report["questions"]],
-        is_incomplete=report["shortfall"] is not None or (has_blind_spot and not questions),
-        text=[*questions, *report["warnings"], *report["caveats"]],
+        outcomes=[outcome["id"] for outcome in outcomes],
+        is_incomplete=lacks_evidence or (has_blind_spot and not questions),
+        text=[*questions, *map(json.dumps, outcomes), *report["warnings"], *report["caveats"]],
         cpu_s=cpu_s,
     )
 

@@ -5,7 +5,7 @@ import tomllib
 from collections import Counter
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from statistics import geometric_mean
+from statistics import geometric_mean, median
 
 from grading import Change, Observation, compare, first_find, grade
 from manifest import Case, Result
@@ -17,6 +17,7 @@ RECORDS_HEADER = (
 BUG_TOTALS = {
     Result.FOUND: "found",
     Result.ASKED: "only asked about",
+    Result.UNDECIDED: "with only an outcome",
     Result.NOT_CHECKED: "not checked",
     Result.MISSED: "missed",
     Result.WRONG_CAUSE: "failed for another cause",
@@ -59,6 +60,8 @@ class Score:
                 line += f" at {failure.site}"
             if failure.run:
                 line += f" in run {failure.run}; {self.observation.cpu_s} CPU s"
+        elif self.observation.outcomes:
+            line += f"  to review: {' '.join(self.observation.outcomes)}"
         return line
 
 
@@ -85,11 +88,21 @@ def costs(scores: list[Score]) -> list[str]:
     return [cost("Runs", runs), cost("CPU seconds", cpu_s)] if runs else []
 
 
+def burden(correct: list[Score]) -> list[str]:
+    """A correct system may rightly have outcomes, but each costs its user a decision."""
+    counts = [len(score.observation.outcomes) for score in correct]
+    if not any(counts):
+        return []
+    systems = sum(count > 0 for count in counts)
+    line = f"Outcomes of correct systems: {sum(counts)} in {systems} systems"
+    return [f"{line}; median {median(counts):g}, most {max(counts)}"]
+
+
 def summary(scores: list[Score]) -> list[str]:
     bugs = [score for score in scores if not score.case.is_correct]
     correct = [score for score in scores if score.case.is_correct]
     lines = [totals("Bugs", bugs, BUG_TOTALS), totals("Correct systems", correct, CORRECT_TOTALS)]
-    lines += costs(bugs)
+    lines += costs(bugs) + burden(correct)
     for score in scores:
         if score.result == Result.ERROR:
             lines.append(f"ERROR: {score.case.name}")

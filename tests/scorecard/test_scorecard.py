@@ -87,7 +87,8 @@ class Decoding(unittest.TestCase):
     def test_verdicts_of_a_run(self) -> None:
         for output, finding, result in [
             ("HOLDS a: 1 run", "none", "missed"),
-            ("INCOMPLETE a: not checked", "none", "not-checked"),
+            ("UNDECIDED a: not checked", "none", "not-checked"),
+            ("REVIEW 3fa91c: the outcome of 1 run\nUNDECIDED a: 1 outcome", "none", "undecided"),
             ("rule effect-once: has an open question\nPARTIAL a: 1 run", "none", "asked"),
             ("rule same-data: has an open question\nPARTIAL a: 1 run", "none", "missed"),
             ("FAILS a: effect-once is broken", "effect-once", "found"),
@@ -97,9 +98,9 @@ class Decoding(unittest.TestCase):
 
     def test_a_run_that_proves_nothing_is_an_error(self) -> None:
         for output, saved_plan in [
-            ("NOT INJECTED: kill web\nINCOMPLETE a: a fault", None),
+            ("NOT INJECTED: kill web\nUNDECIDED a: a fault", None),
             ("NOT INJECTED: kill web\nFAILS a: effect-once is broken", plan("effect-once")),
-            ("INCOMPLETE a: the run was interrupted", None),
+            ("STOPPED a: the run was interrupted", None),
             ("FAILS a: the run is nondeterministic", plan("none")),
             ("FAILS a: the run is nondeterministic", plan("effect-once")),
             (f"warning: a race was not judged, because {NO_RIVAL}\nHOLDS a: 1 run", plan("none")),

@@ -131,6 +131,7 @@ const BANS: &[Ban] = &[
             ("sim/harness/src/system/any/caches.rs", "fields that a sweep sets for its own system"),
             ("sim/harness/src/system/boots.rs", "a field of a cache that no run reads"),
             ("sim/history/src/history.rs", "fields that cache what follows from their own history"),
+            ("sim/history/src/baseline.rs", "a field that caches what follows from its own runs"),
             (
                 "sim/standin/src/openapi/mod.rs",
                 "a field that caches an example of its own description",
@@ -198,6 +199,7 @@ const EXCEPTIONS_CLOCK: &[(&str, &str)] = &[
     ("sim/harness/src/test_output.rs", "times a test's progress, outside of any world"),
 ];
 const EXCEPTIONS_THREADS: &[(&str, &str)] = &[
+    ("sim/harness/src/review/tests.rs", "it tests the lock on a real file"),
     ("model/src/check/search.rs", "results do not depend on the number of threads"),
     ("model/events/src/parallel.rs", "returns results in input order"),
     ("sim/harness/src/assert.rs", "reads the test's name"),
@@ -375,6 +377,7 @@ const LAYERS: &[&str] = &[
     "stand_in",
     "database",
     "plan",
+    "review",
     "row",
     "system",
     "check",

@@ -153,7 +153,7 @@ fn many_tools_are_surveyed_in_batches() {
 fn a_run_without_the_stand_in_is_not_a_pass() {
     require_python!();
     let report = output(printed("--no-stand-ins", "plain").path(), "run", 1);
-    assert_has(&report, "INCOMPLETE mcp-adapter: the rule done-once was not checked");
+    assert_has(&report, "UNDECIDED mcp-adapter: the rule done-once was not checked");
     assert_has(&report, "the server looked up api.pay.example");
     assert!(!report.contains("--argument"), "{report}");
 }

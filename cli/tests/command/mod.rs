@@ -53,6 +53,7 @@ mod mcp_state;
 mod models;
 mod observed_designs;
 mod operations;
+mod outcomes;
 mod outputs;
 mod patterns;
 mod pictures;
@@ -108,11 +109,18 @@ use serde_json::Value;
 /// The smallest bound that a takeover needs.
 const ONE_TAKEOVER: [&str; 4] = ["--operations", "1", "--takeovers", "1"];
 
+/// Runs the command for a user who accepts every outcome, so that only a failure or a lack of evidence is an error.
 fn holdover(folder: &Path, arguments: &[&str]) -> Output {
+    holdover_with(folder, arguments, &[("HOLDOVER_ACCEPT", "1")])
+}
+
+fn holdover_with(folder: &Path, arguments: &[&str], variables: &[(&str, &str)]) -> Output {
     // A version manager's `python3` is a shell script, which slows down every boot.
     let path = format!("/usr/bin:{}", std::env::var("PATH").unwrap_or_default());
     let output = Command::new(env!("CARGO_BIN_EXE_holdover"))
         .env("PATH", path)
+        .env_remove("HOLDOVER_ACCEPT")
+        .envs(variables.iter().copied())
         .args(arguments)
         .current_dir(folder)
         .output()

@@ -9,7 +9,7 @@ use holdover::stand_in::StandIn;
 use holdover::time::{sleep, timeout};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use super::{assert_exits, text};
+use super::{assert_exits, folder, text};
 
 /// Only its name suggests that it may be repeated.
 const SEARCH: &str = "POST /search HTTP/1.0\r\nContent-Length: 5\r\n\r\nq=mug";
@@ -26,7 +26,7 @@ fn after<'a>(report: &'a str, label: &str) -> &'a str {
 fn the_question_of_a_shard_or_a_merge_replays_and_stays_out_of_the_corpus() {
     use std::fs;
 
-    use super::{folder, holdover, json};
+    use super::{holdover, holdover_with, json};
 
     require_python!();
     let folder = folder();
@@ -66,8 +66,9 @@ while True:
     assert_eq!(after(&report, "saved as "), asked["saved"]);
     assert_eq!(fs::read_dir(seeds.join("questions")).unwrap().count(), 1);
     assert!(holdover::sweep::Corpus::load(&seeds).unwrap().plans().is_empty());
-    let unsaved = text(&run("merge shard.json --save job.py", 0).stdout);
-    assert!(after(&unsaved, "not saved: ").contains("job.py"));
+    let unsaved = holdover_with(folder.path(), &["merge", "shard.json", "--save", "job.py"], &[]);
+    assert_exits(&unsaved, 1, "a merge whose question is not accepted");
+    assert!(after(&text(&unsaved.stdout), "not saved: ").contains("job.py"));
 
     let replay = format!("{} --json", after(&report, "replay with: holdover "));
     let replayed = json(&run(&replay, 0));
@@ -97,7 +98,8 @@ fn the_question_of_a_rust_test_replays_with_its_printed_command() {
                 }
             });
         });
-        shop.stand_in(StandIn::new("api")).sweep().runs(30).strict().assert_holds();
+        let corpus = folder();
+        shop.stand_in(StandIn::new("api")).sweep().runs(30).corpus(corpus.path()).assert_holds();
     };
     if std::env::var_os("HOLDOVER_REPLAY").is_some() {
         return sweep();
@@ -108,6 +110,7 @@ fn the_question_of_a_rust_test_replays_with_its_printed_command() {
     let command = after(&report, "replay with: HOLDOVER_REPLAY=");
     let output = Command::new(std::env::current_exe().unwrap())
         .env("HOLDOVER_REPLAY", after(&report, "saved as "))
+        .env("HOLDOVER_ACCEPT", "1")
         .args(command.split_once(" -- ").unwrap().1.split(' '))
         .output()
         .unwrap();

@@ -203,7 +203,7 @@ fn a_race_with_no_such_rival_says_so() {
     let fault = "race user -> web with rival 9 at POST /deposit";
     let parts = [
         "was not judged, because the workload has no other request or job with that number",
-        "INCOMPLETE club",
+        "UNDECIDED club",
     ];
     assert_run(club("sqlite", "deposit rename").path(), fault, 1, &parts);
 }

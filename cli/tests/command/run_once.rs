@@ -184,7 +184,7 @@ fn a_fault_without_an_effect_prevents_a_pass() {
             "the known events are stored of store",
             "its target was not running at 30 s",
             "anna sent nothing more to store",
-            "INCOMPLETE shop: 4 faults did not take effect",
+            "UNDECIDED shop: 4 faults did not take effect",
         ],
     );
     assert!(!folder.path().join("seeds").exists());
@@ -210,7 +210,7 @@ fn a_fault_that_meets_nothing_to_act_on_prevents_a_pass() {
             "anna had no connection to bert",
             "no traffic met it while it lasted",
             "no later request from store to anna could take it",
-            "INCOMPLETE shop: 5 faults did not take effect",
+            "UNDECIDED shop: 5 faults did not take effect",
         ],
     );
 }
@@ -243,10 +243,10 @@ fn a_rule_without_its_events_is_not_checked() {
     let unique = rule("unique = { event = 'paid', by = ['order'] }");
     has(&run(system(&unique, "paid order=1").path(), &[], &[], 0), &["rule mine: holds HOLDS"]);
     let report = run(system(&unique, "shipped order=1").path(), &[], &[], 1);
-    has(&report, &["rule mine: not checked", "INCOMPLETE shop"]);
+    has(&report, &["rule mine: not checked", "UNDECIDED shop"]);
     let report =
         run(system(&rule("never = { event = 'cancelled' }"), "canceled").path(), &[], &[], 1);
-    has(&report, &["`event=cancelled` never occurred", "INCOMPLETE shop"]);
+    has(&report, &["`event=cancelled` never occurred", "UNDECIDED shop"]);
 }
 
 #[test]
@@ -303,7 +303,7 @@ fn an_interrupt_or_a_closed_pipe_ends_the_run_without_a_pass() {
     );
     let mut rest = String::new();
     reader.read_to_string(&mut rest).unwrap();
-    assert!(rest.ends_with("INCOMPLETE clock: the run was interrupted\n"), "{rest}");
+    assert!(rest.ends_with("STOPPED clock: the run was interrupted\n"), "{rest}");
     assert_eq!(child.wait().unwrap().code(), Some(1));
 
     let (mut child, reader) = endless(folder.path());

@@ -76,6 +76,14 @@ fn holds(system: Closure) {
     assert!(outcome.holds(), "{:?}", outcome.failures.first());
 }
 
+/// A refund breaks no rule, but only a review can accept it.
+fn leaves_refund_to_review(system: Closure) {
+    let outcome = system.sweep().runs(RUNS).run();
+    let summary = holdover::report::terminal::summary(&outcome);
+    assert!(outcome.found_nothing() && summary.contains("\nUNDECIDED "), "{summary}");
+    assert!(summary.contains("POST /refunds  request that only faults cause"), "{summary}");
+}
+
 fn key(is_fixed: bool, number: u64) -> String {
     if is_fixed { format!("order-{number}") } else { String::new() }
 }
@@ -154,7 +162,7 @@ fn only_a_full_refund_compensates() {
         })
     };
     breaks(shop(2), "effect-once");
-    holds(shop(5).environment(Environment::default().longest_fault(5 * SECOND)));
+    leaves_refund_to_review(shop(5).environment(Environment::default().longest_fault(5 * SECOND)));
 }
 
 #[test]
@@ -173,7 +181,7 @@ fn a_refund_may_name_the_order_but_only_once() {
     };
     assert!(breaks(shop(8, 1), "effect-once").starts_with("`POST /charges`"));
     assert!(breaks(shop(7, 2), "effect-once").starts_with("`POST /refunds`"));
-    holds(shop(7, 1));
+    leaves_refund_to_review(shop(7, 1));
 }
 
 #[test]

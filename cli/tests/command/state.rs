@@ -177,7 +177,7 @@ fn a_read_that_fails_or_writes_after_its_response_is_named() {
         "`GET /download` on shop, because such a read makes its server write",
         "`GET /odrers` on shop, because the read gets the status 404",
         "compared the answers of shop to `GET /orders/",
-        "INCOMPLETE",
+        "UNDECIDED",
     ];
     assert_payment("fixed download", "shop", "read-back = ['GET /odrers']", 1, &parts);
 }

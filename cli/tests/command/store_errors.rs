@@ -42,7 +42,7 @@ fn compare(server: &str, store: &str, cases: &[[&str; 3]]) {
         let output = holdover(folder.path(), &[&["run", "holdover.toml"], options].concat());
         let all = text(&output.stdout) + &text(&output.stderr);
         // The client reports its errors instead of retrying, so no reference need match its requests.
-        let is_unjudged = all.contains("\nINCOMPLETE store") && !all.contains("NOT INJECTED");
+        let is_unjudged = all.contains("\nUNDECIDED store") && !all.contains("NOT INJECTED");
         assert!(output.status.success() || is_unjudged, "{arguments} {mode}: {all}");
         all.lines()
             .filter_map(|line| Some(line.split_once(" saw ")?.1.to_owned()))

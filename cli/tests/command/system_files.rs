@@ -136,7 +136,7 @@ fn a_claimed_fence_needs_a_takeover_of_a_resource_with_effects() {
     sweep("", &after_takeover("job/1"), 1, "has the resource `job/1`");
     let report = output(system(claim, effect).path(), "run", 1);
     assert!(
-        report.contains("rule no-stale-effect: not checked") && report.contains("INCOMPLETE"),
+        report.contains("rule no-stale-effect: not checked") && report.contains("UNDECIDED"),
         "{report}"
     );
 }
@@ -157,7 +157,7 @@ fn a_receipt_that_a_fault_may_have_lost_is_missing_evidence() {
     let report = text(&run.stdout) + &text(&run.stderr);
     assert_eq!(run.status.code(), Some(1), "{report}");
     assert!(
-        report.contains("receipt-binds-intent: not checked") && report.contains("INCOMPLETE"),
+        report.contains("receipt-binds-intent: not checked") && report.contains("UNDECIDED"),
         "{report}"
     );
 }

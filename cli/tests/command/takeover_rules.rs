@@ -76,6 +76,6 @@ fn a_command_judges_a_whole_workload_and_is_named_if_that_was_cut() {
     let tables = format!("{REPEATABLE}\n{AUDIT}");
     assert_run(shop("", SHORT_LEASE_S, &tables).path(), STALL, 1, &["FAILS shop: audit"]);
     assert_run(shop("keyed", SHORT_LEASE_S, &tables).path(), STALL, 0, &["rule audit: holds"]);
-    let parts = ["rule audit: not checked, because a race or a takeover ended", "INCOMPLETE shop"];
+    let parts = ["rule audit: not checked, because a race or a takeover ended", "UNDECIDED shop"];
     assert_run(shop("keyed lingers", SHORT_LEASE_S, &tables).path(), STALL, 1, &parts);
 }

@@ -142,6 +142,17 @@ fn a_late_write_to_a_file_is_shown_among_its_versions() {
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
+fn a_timer_that_repairs_a_file_of_a_destination_hides_no_late_write() {
+    let fault = stall("worker-1 -> web", "finished", "/progress");
+    for (mode, code, part) in [("unfenced-file", 1, "FAILED no-stale-effect"), ("", 0, HOLDS)] {
+        let folder = renders(&format!("files repairs gives-up {mode}"), "20");
+        make_web_a_destination(&folder);
+        assert_run(folder.path(), &fault, code, &[part]);
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_write_of_another_thread_is_late_unless_the_twin_has_it_too() {
     let fault = stall("worker-1 -> web", "finished", "/progress");
     let unfenced = renders("files settings writes-behind gives-up unfenced-file", "20");

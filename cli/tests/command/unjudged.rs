@@ -41,7 +41,7 @@ fn a_run_that_no_reference_matches_is_incomplete() {
     let folder = bank("header reconnects");
     let parts = [
         "rule same-data: not checked, because no fault-free run has its requests",
-        "INCOMPLETE shop",
+        "UNDECIDED shop",
     ];
     assert_run(folder.path(), LOSS, 1, &parts);
 }

@@ -151,7 +151,7 @@ fn github_neither_repeats_nor_is_blamed_for_a_lost_delivery() {
         system.path(),
         &killed,
         1,
-        &["api gave up on the webhook `started`", "INCOMPLETE"],
+        &["api gave up on the webhook `started`", "UNDECIDED"],
     );
     assert_output(provided("killed", ", style = 'stripe'").path(), &killed, 1, &["work-finishes"]);
 }
@@ -202,7 +202,7 @@ fn a_webhook_is_sent_for_a_test_that_has_given_up() {
         played("", "Stripe-Signature", &format!("API{MAILED}")).path(),
         &fault,
         1,
-        &["rule welcome: holds", "INCOMPLETE billing: the retry"],
+        &["rule welcome: holds", "UNDECIDED billing: the retry"],
     );
     assert_output(played("", "X-Trace", &format!("API{MAILED}")).path(), &fault, 1, &["welcome"]);
 }

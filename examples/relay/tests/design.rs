@@ -134,7 +134,13 @@ fn a_missing_design_is_proposed_and_then_conforms() {
         let report = failure_of(relay(Bug::None, receipts).conforms_to(&file));
         assert!(report.contains(&*proposal.to_string_lossy()) && !file.exists(), "{report}");
         fs::rename(proposal, &file).unwrap();
-        relay(Bug::None, receipts).conforms_to(&file).sweep().runs(40).assert_holds();
+        let outcome = relay(Bug::None, receipts).conforms_to(&file).sweep().runs(40).run();
+        let summary = terminal::summary(&outcome);
+        assert_eq!(outcome.holds(), receipts, "{summary}");
+        // Without receipts, nothing shows what a late write has changed at the destination.
+        let is_unjudged = summary.contains("\nUNDECIDED relay: no failure")
+            && summary.contains("A check could not decide");
+        assert_eq!(is_unjudged, !receipts, "{summary}");
     }
 }
 

@@ -111,6 +111,8 @@ impl Sweep {
     ///
     /// These environment variables apply:
     ///
+    /// * `HOLDOVER_ACCEPT=1` accepts each outcome that needs review. The answers are in `outcomes/` below the corpus, or else
+    ///   below `seeds`.
     /// * `HOLDOVER_REPLAY=FILE` runs one saved plan instead of the sweep. In a test with several
     ///   sweeps, `HOLDOVER_REPLAY_SWEEP=N` selects one, counting from 1.
     /// * `HOLDOVER_SEEDS` (`N` or `A..B`) and `HOLDOVER_SEED` override the runs. If they shorten
@@ -143,6 +145,8 @@ impl Sweep {
         }
         let plan_directory = self.plan_directory();
         let sweep = self.with_overrides().cached();
+        let answer_file = sweep.answer_file();
+        answer_file.load().unwrap_or_else(|error| fail(error));
         sweep.print_headline();
         let shard = std::env::var_os(SHARD).map(|text| {
             Shard::resolve(&text.to_string_lossy())
@@ -185,11 +189,13 @@ impl Sweep {
         let (outcome, mut results) = execution.finish(false);
         results.add_corpus(&replayed);
         results.add_skipped(&skipped);
-        if !results.questions().is_empty() {
-            // A test that passes must not change the checkout, so these plans stay out of the corpus.
-            let directory = directory::choose(Some(&default_plan_directory()));
-            results.save_questions(&directory, Some(&test_command()), &question_command);
-        }
+        // A test that passes must not change the checkout, so these plans stay out of the corpus.
+        let (directory, test) =
+            (directory::choose(Some(&default_plan_directory())), test_command());
+        results.save_questions(&directory, Some(&test), &question_command);
+        results
+            .review_outcomes(&answer_file, &directory, Some(&test), &replay_command)
+            .unwrap_or_else(|error| fail(error));
         // A nondeterministic run cannot be shrunk.
         let mut failure = results.divergence_report().map(|report| report + "\n");
         if failure.is_none() {
@@ -366,11 +372,16 @@ impl Sweep {
             self.system.is_of(&file.display().to_string(), &saved)?;
             replay_with(&self.system, saved, self.hosts, self.hang_after)
         });
-        let shown = shown.unwrap_or_else(|error| fail(format!("{REPLAY}: {error}")));
+        let mut shown = shown.unwrap_or_else(|error| fail(format!("{REPLAY}: {error}")));
+        let is_accepted =
+            shown.review_outcomes(&self.answer_file()).unwrap_or_else(|error| fail(error));
         let report_text = terminal::replay(&self.system, &shown, Some(file), Page::default());
         let report_text = report_text + &self.write_timeline(&shown);
         assert!(
-            shown.run.finding.is_none() && shown.divergence.is_none() && !shown.is_stale(),
+            shown.run.finding.is_none()
+                && shown.divergence.is_none()
+                && !shown.is_stale()
+                && is_accepted,
             "{report_text}"
         );
         println!("{report_text}");

@@ -12,10 +12,41 @@ pub(crate) fn target_directory() -> PathBuf {
         return build.target_directory.to_owned();
     }
     // Doctests and copied executables run from elsewhere.
+    workspace().join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}
+
+fn workspace() -> PathBuf {
     let package = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default());
     let workspace = package.ancestors().find(|directory| directory.join("Cargo.lock").is_file());
-    let target = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
-    workspace.unwrap_or(&package).join(target)
+    workspace.unwrap_or(&package).into()
+}
+
+/// The crate of the running executable, its package's library, and the packages that come from no registry or repository,
+/// apart from holdover's. `None` unless Cargo's files say so.
+pub(crate) fn project_crates() -> Option<Vec<String>> {
+    #[derive(Deserialize)]
+    struct Lock {
+        package: Vec<Locked>,
+    }
+    #[derive(Deserialize)]
+    struct Locked {
+        name: String,
+        source: Option<String>,
+    }
+    let lock = fs::read_to_string(workspace().join("Cargo.lock")).ok()?;
+    let packages = toml::from_str::<Lock>(&lock).ok()?.package.into_iter();
+    let own = packages.filter(|package| package.source.is_none());
+    let mut names: Vec<_> = own.map(|package| package.name).collect();
+    names.retain(|name| name != "holdover" && !name.starts_with("holdover-"));
+    let manifest = Path::new(&env::var_os("CARGO_MANIFEST_DIR")?).join("Cargo.toml");
+    let manifest: toml::Table = fs::read_to_string(manifest).ok()?.parse().ok()?;
+    names.extend(manifest.get("lib").and_then(|lib| lib.get("name")?.as_str()).map(String::from));
+    let executable = env::current_exe().ok()?;
+    let stem = executable.file_stem()?.to_str()?;
+    // Cargo adds a hash to the name of a test.
+    names.push(stem.rsplit_once('-').map_or(stem, |(name, _)| name).into());
+    names.push(stem.into());
+    Some(names.iter().map(|name| name.replace('-', "_")).collect())
 }
 
 /// Whether Cargo runs this program from where it was built, as it does with tests. It links other programs elsewhere.

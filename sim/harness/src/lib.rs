@@ -16,6 +16,8 @@ mod design;
 pub mod plan;
 mod policy;
 pub mod report;
+#[doc(hidden)]
+pub mod review;
 pub mod row;
 pub mod rule;
 pub mod run;

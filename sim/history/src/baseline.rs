@@ -4,7 +4,7 @@
 //! heartbeats, is not compared. An *intent* is an operation and its parameters without those parts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use holdover_standin::words;
 
@@ -12,6 +12,7 @@ use crate::comparison::{RecordMasks, is_generated, replace_words};
 use crate::duplicate;
 use crate::history::History;
 use crate::operation::SiteName;
+use crate::outcome::precision::Precisions;
 use crate::outside::{OutsideWrite, effects, lasting};
 use crate::rows::housekeeping;
 use crate::rows::kinds::WriteKinds;
@@ -39,6 +40,7 @@ pub struct Baseline {
     pub(crate) write_kinds: WriteKinds,
     pub(crate) state: StateLayout,
     pub(crate) steady_sites: BTreeSet<SiteName>,
+    precisions: OnceLock<Precisions>,
 }
 
 impl Baseline {
@@ -62,8 +64,14 @@ impl Baseline {
             write_kinds: WriteKinds::learn(&runs),
             state: StateLayout::learn(&runs),
             steady_sites: steady_sites(&runs),
+            precisions: OnceLock::new(),
             runs,
         }
+    }
+
+    /// Only the outcomes need them.
+    pub(crate) fn precisions(&self) -> &Precisions {
+        self.precisions.get_or_init(|| Precisions::learn(&self.runs, &self.state))
     }
 
     /// The columns of a compared table whose values may be in any of its rows.

@@ -20,6 +20,8 @@ mod compensation;
 mod duplicate;
 mod history;
 mod operation;
+#[doc(hidden)]
+pub mod outcome;
 mod outside;
 mod purpose;
 #[doc(hidden)]
@@ -29,6 +31,8 @@ mod request;
 pub mod rows;
 #[doc(hidden)]
 pub mod rules;
+#[doc(hidden)]
+pub mod snapshot;
 #[doc(hidden)]
 pub mod state;
 #[doc(hidden)]

@@ -3,6 +3,7 @@
 //! Saving a failure would otherwise change the run that it replays, and discard prepared data. A listing
 //! omits each plan, and each directory that has plans and no other visible file. A directory that is still
 //! empty is omitted only if this process is going to save plans there, so a project's own stays visible.
+//! The files of outcomes count as plans.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
@@ -96,7 +97,8 @@ fn is_plan(path: &Path) -> bool {
     let text = String::from_utf8_lossy(&bytes);
     let has = |start: &str| text.lines().any(|line| line.starts_with(start));
     // A handwritten plan needs no `format`.
-    let is_plan = has("system = ") && has("[plan]") && (has("format = ") || has("faults = "));
+    let is_plan = has("system = ") && has("[plan]") && (has("format = ") || has("faults = "))
+        || has("outcomes-format = ");
     lock(&IS_PLAN).insert(revision, is_plan);
     is_plan
 }

@@ -469,7 +469,7 @@ fn a_dead_global_thread_hides_no_retry() {
 }
 
 #[test]
-fn a_rule_that_isolation_may_have_cut_off_earns_no_pass() {
+fn a_check_that_isolation_may_have_cut_off_earns_no_pass() {
     static CHARGES: AtomicU64 = AtomicU64::new(0);
     if has_passed_in_own_process() {
         return;
@@ -484,6 +484,7 @@ fn a_rule_that_isolation_may_have_cut_off_earns_no_pass() {
             world.client("user", || async {
                 wait_on_global_thread().await;
                 sleep(10 * SECOND).await;
+                assert!(CHARGES.load(SeqCst) <= 1);
             });
         })
     };
@@ -496,10 +497,16 @@ fn a_rule_that_isolation_may_have_cut_off_earns_no_pass() {
     assert!(!outcome.holds());
     assert_says(&outcome, "the rule charged-once was not checked, because the hosts had to run in");
 
-    // The automatic checks read no memory, and `.isolated()` says the same of a rule.
+    // The client's own assertion reads zero too.
+    let outcome = sweep(shop());
+    assert!(!outcome.holds());
+    assert_says(
+        &outcome,
+        "UNDECIDED shop: no failure in 6 runs, but any assertion on a static such as `",
+    );
+
+    // `.isolated()` says that the test reads none.
     let any_event = || Rule::new("any-event", "It charges.", ()).on(|(), _: &String| Ok(()));
-    for system in [shop(), shop().rule(any_event).isolated()] {
-        let outcome = sweep(system);
-        assert!(outcome.holds(), "{}", terminal::summary(&outcome));
-    }
+    let outcome = sweep(shop().rule(any_event).isolated());
+    assert!(outcome.holds(), "{}", terminal::summary(&outcome));
 }

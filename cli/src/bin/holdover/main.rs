@@ -49,6 +49,7 @@ Commands:
   run          Run them once, and show their output
   sweep        Run them many times under faults, and report what breaks
   replay       Repeat a saved failure exactly
+  review       Decide whether the other endings that a sweep has seen are right
 
 More tests:
   mcp          Test an MCP server whose tools agents retry
@@ -88,6 +89,7 @@ enum Command {
     Run(simulate::Run),
     Sweep(simulate::Sweep),
     Replay(simulate::Replay),
+    Review(holdover_cli::review::Arguments),
     Sites(simulate::Sites),
     Mcp(Box<mcp::Arguments>),
     Merge(holdover_cli::merge::Arguments),
@@ -137,6 +139,7 @@ fn main() -> ExitCode {
         Command::Sites(arguments) => arguments.run(),
         Command::Merge(arguments) => holdover_cli::merge::run(&arguments),
         Command::Replay(arguments) => arguments.run(),
+        Command::Review(arguments) => holdover_cli::review::run(&arguments),
         Command::Accept(arguments) => arguments.run(),
         Command::Mcp(arguments) => mcp::run(*arguments),
         Command::Audit(arguments) => audit::run(&arguments),

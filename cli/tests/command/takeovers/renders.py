@@ -56,6 +56,13 @@ def count_ticks():
         time.sleep(0.25)
 
 
+def repair(finished):
+    for _ in range(200):
+        for job in finished:
+            save(job, "rendered")
+        time.sleep(0.5)
+
+
 def queue():
     import sqlite3  # It is slow, and only this role needs it.
 
@@ -67,6 +74,9 @@ def queue():
 
     if "ticks" in MODE:
         later(0, count_ticks)
+    finished = []
+    if "repairs" in MODE:
+        later(0, lambda: repair(finished))
 
     def handle(path, video=None, job=None, attempt=None, result=None):
         if path == "/jobs":
@@ -81,6 +91,9 @@ def queue():
         is_holder = db.execute("SELECT attempt = ? FROM jobs WHERE id = ?", [attempt, job]).fetchone()[0]
         if path == "/finish" and "files" in MODE and (is_holder or "unfenced-file" in MODE):
             save(job, result)
+            finished.append(job)
+        if not is_holder and path == "/finish" and "repairs" in MODE:
+            return 200, {}
         if not is_holder and f"unfenced-{path[1:]}" not in MODE:
             return (200 if "ticks" in MODE else 409), {}
         if path == "/finish":

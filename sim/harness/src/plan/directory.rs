@@ -16,15 +16,18 @@ pub const DEFAULT: &str = "seeds";
 /// The directory that takes the place of a project's own [`DEFAULT`].
 const SUBSTITUTE: &str = "holdover-seeds";
 
-/// The subdirectory for the plans of questions, which are no part of the corpus.
+/// The subdirectory for the plans of questions and outcomes, which are no part of the corpus.
 pub(crate) const QUESTIONS: &str = "questions";
+
+/// The subdirectory for the files of a [review](crate::review).
+pub const OUTCOMES: &str = "outcomes";
 
 /// What a directory entry says about the directory's owner.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Entry {
     Plan,
-    /// The directory [`QUESTIONS`], without any data.
-    Questions,
+    /// The directory [`QUESTIONS`] or [`OUTCOMES`], without any data.
+    Subdirectory,
     /// A `.toml` file without a readable key. It is a damaged plan, unless there is data beside it.
     Unreadable,
     /// A hidden file or a README, which either owner may have.
@@ -42,10 +45,20 @@ pub fn choose(named: Option<&Path>) -> PathBuf {
         target_env = "gnu",
         any(target_arch = "x86_64", target_arch = "aarch64")
     ))]
-    for reserved in [&directory, &directory.join(QUESTIONS)] {
+    for reserved in [&directory, &directory.join(QUESTIONS), &directory.join(OUTCOMES)] {
         holdover_process::reserve_for_plans(reserved);
     }
     directory
+}
+
+/// The directory of the corpus to which a saved plan belongs.
+pub fn of_plan(file: &Path) -> PathBuf {
+    let folder = file.parent().unwrap_or(Path::new(""));
+    if folder.ends_with(QUESTIONS) {
+        folder.parent().unwrap_or(folder).into()
+    } else {
+        folder.into()
+    }
 }
 
 /// Explains why [`choose`] has returned `chosen`, if that is not what the user expects.
@@ -67,7 +80,7 @@ fn resolve(directory: &Path, is_named: bool) -> PathBuf {
     let entries: Vec<_> = paths.iter().map(|path| Entry::of(path)).collect();
     let has_plans = entries
         .iter()
-        .any(|entry| matches!(entry, Entry::Plan | Entry::Questions | Entry::Unreadable));
+        .any(|entry| matches!(entry, Entry::Plan | Entry::Subdirectory | Entry::Unreadable));
     let is_left_alone = if directory.is_file() || entries.contains(&Entry::Data) {
         true
     } else if has_plans {
@@ -99,7 +112,7 @@ fn substitute_of(directory: &Path) -> Option<PathBuf> {
 }
 
 /// The sorted entries of a directory.
-fn list(directory: &Path) -> Result<Vec<PathBuf>, PlanError> {
+pub(crate) fn list(directory: &Path) -> Result<Vec<PathBuf>, PlanError> {
     let failed = |error| PlanError::File { file: directory.display().to_string(), error };
     let mut paths = Vec::new();
     if directory.try_exists().map_err(failed)? {
@@ -111,7 +124,7 @@ fn list(directory: &Path) -> Result<Vec<PathBuf>, PlanError> {
     Ok(paths)
 }
 
-fn is_toml_file(path: &Path) -> bool {
+pub(crate) fn is_toml_file(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     // macOS metadata and Emacs locks take the name of the file that they belong to.
     let is_sidecar = name.starts_with("._") || name.starts_with(".#");
@@ -125,10 +138,10 @@ impl Entry {
             file::read(path).map_or(Self::Unreadable, |text| Self::of_toml(&text))
         } else if name.starts_with('.') || name.starts_with("README") {
             Self::Neutral
-        } else if name == QUESTIONS
+        } else if (name == QUESTIONS || name == OUTCOMES)
             && list(path).is_ok_and(|paths| paths.iter().all(|path| Self::of(path) != Self::Data))
         {
-            Self::Questions
+            Self::Subdirectory
         } else {
             Self::Data
         }
@@ -150,7 +163,11 @@ impl Entry {
         let plan_keys = ["format", "system", "plan", "expected"];
         let has_faults =
             keys.get("plan").is_some_and(|plan| plan.get_ref().get("faults").is_some());
-        if has_faults || plan_keys.into_iter().filter(|key| keys.contains_key(*key)).count() >= 2 {
+        if keys.contains_key("outcomes-format") {
+            Self::Neutral
+        } else if has_faults
+            || plan_keys.into_iter().filter(|key| keys.contains_key(*key)).count() >= 2
+        {
             Self::Plan
         } else if keys.is_empty() {
             Self::Unreadable

@@ -104,6 +104,24 @@ pub fn of_results(results: &Results) -> Vec<Case> {
         Case::new(&format!("{name}.saved-plans"), &stem, "", came)
     }));
     cases.extend(of_rules(results, &format!("{name}.rules")));
+    if let Some(why) = results.cut_off_check() {
+        let meaning = "The test can see all that it checks.";
+        cases.push(Case::new(
+            &format!("{name}.rules"),
+            "statics-are-seen",
+            meaning,
+            Came::failed(why),
+        ));
+    }
+    if let Some(review) = results.deciding_review() {
+        let group = format!("{name}.outcomes");
+        let bugs = review.bugs.iter().map(|bug| (bug, "BUG", "it is marked as a bug"));
+        let open = review.open.iter().map(|open| (open, "REVIEW", "it needs review"));
+        cases.extend(bugs.chain(open).map(|(outcome, heading, why)| {
+            let came = Came::Failed { why: why.into(), text: outcome.text(heading), file: None };
+            Case::new(&group, &format!("outcome {}", outcome.id()), "", came)
+        }));
+    }
     if results.is_strict && results.decides_coverage() {
         let meaning = "The chosen sites are finished, and nothing else withholds HOLDS.";
         let came = results.strict_shortfall().map_or(Came::Passed, Came::failed);

@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use super::questions::{self, Asked};
 use crate::plan::Plan;
+use crate::review::OpenOutcome;
 use crate::run::Finding;
 use crate::sweep::records::{ClassRecord, DivergenceRecord, ReplayRecord};
 use crate::sweep::{Divergence, Examination, Example, Outcome, Replayed, Results, Shown};
@@ -195,12 +196,17 @@ pub struct Examined<R> {
     examination: Option<Examination>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     questions: Vec<Asked>,
+    /// Those that the answers do not accept.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    outcomes: Vec<OpenOutcome>,
 }
 
 impl<R> Examined<R> {
     /// Adds the examination of `shown` to its report.
     pub fn new(report: R, shown: &Shown) -> Self {
-        Self { report, examination: shown.examination(), questions: questions::of_replay(shown) }
+        let outcomes = [&shown.review.bugs[..], &shown.review.open].concat();
+        let questions = questions::of_replay(shown);
+        Self { report, examination: shown.examination(), questions, outcomes }
     }
 }
 

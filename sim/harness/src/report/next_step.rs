@@ -3,6 +3,7 @@
 use super::core_faults::time_of;
 use crate::cargo;
 use crate::count::counted;
+use crate::review::ACCEPT;
 use crate::search::{Mix, faults_in};
 use crate::sweep::results::{Ending, Results};
 use crate::system::{Depth, Scope};
@@ -22,7 +23,12 @@ pub(super) fn of(results: &Results) -> String {
     } else {
         "the report above"
     };
-    if !results.questions().is_empty() {
+    let has_open_outcome = !results.review.open.is_empty();
+    if has_open_outcome && is_in_test(results) {
+        format!("read each REVIEW above, and if all are right, run this test with {ACCEPT}=1")
+    } else if has_open_outcome {
+        "`holdover review` goes through each REVIEW above".into()
+    } else if !results.questions().is_empty() {
         format!("answer each QUESTION in {report}")
     } else if !results.reservations().is_empty() {
         format!("read the remedy in {report}")

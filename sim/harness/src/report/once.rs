@@ -11,6 +11,7 @@ use crate::count::counted;
 use crate::fault::{FOR_EVER_US, Fault, Microseconds};
 use crate::plan::Plan;
 use crate::plan::edit::lasts_for_ever;
+use crate::review::ACCEPT;
 use crate::rule::Subscription;
 use crate::run::Reach;
 use crate::search::Origin;
@@ -84,6 +85,7 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
     let questions: String =
         super::questions::all(results).iter().map(super::questions::Asked::text).collect();
     text += &printable(&questions);
+    text += &printable(&results.review.text());
     let faults = match plan.faults.len() {
         0 => "without faults".into(),
         count => format!("with {}", counted(count, "fault")),
@@ -92,7 +94,15 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
     lines.push(match (&run.finding, once.shortfall()) {
         _ if shown.divergence.is_some() => format!("FAILS {name}: the run is nondeterministic"),
         (Some(finding), _) => format!("FAILS {name}: {} is broken in {effort}", finding.class()),
-        (None, Some(shortfall)) => format!("INCOMPLETE {name}: {shortfall}"),
+        (None, Some(shortfall)) if !results.review.bugs.is_empty() => {
+            format!("FAILS {name}: {shortfall}")
+        }
+        (None, Some(shortfall)) if results.undecided_part().as_ref() == Some(&shortfall) => {
+            format!(
+                "UNDECIDED {name}: {shortfall}. If that ending is right, run this with {ACCEPT}=1"
+            )
+        }
+        (None, Some(shortfall)) => format!("UNDECIDED {name}: {shortfall}"),
         (None, None) if !questions.is_empty() => {
             format!("PARTIAL {name}: {effort}; only a guess makes it acceptable")
         }

@@ -51,6 +51,7 @@ fn summary(results: &Results, detail: Detail) -> String {
         notes(other_systems(results).as_slice()),
         warnings(results),
         questions::all(results).iter().map(questions::Asked::text).collect(),
+        outcomes(results),
         problems(results),
         rules(results),
         verdict(results, detail),
@@ -180,6 +181,18 @@ fn warnings(results: &Results) -> String {
         .iter()
         .map(|warning| one_line(&format!("warning: {warning}")) + "\n")
         .collect()
+}
+
+/// The outcomes that keep the sweep from passing, and the answers that it has not needed.
+fn outcomes(results: &Results) -> String {
+    let Some(review) = results.deciding_review() else { return String::new() };
+    let mut remarks = Vec::new();
+    // A part of the faults does not meet every outcome.
+    if results.untried() == 0 && !results.was_interrupted() {
+        remarks.extend(review.unused.iter().map(|answer| format!("no run has needed {answer}")));
+    }
+    remarks.extend(review.problem.iter().map(|problem| format!("not saved for review: {problem}")));
+    notes(&remarks) + &review.text()
 }
 
 /// The rules that were checked and held.
@@ -377,7 +390,8 @@ fn without_failure(results: &Results, heading: &str, detail: Detail) -> String {
         }
         None => format!("no {failure} in {}", counted(results.counts.runs, "run")),
     };
-    let limit = match (results.strict_shortfall(), &results.reservations()[..]) {
+    let reason = results.undecided_part().or_else(|| results.strict_shortfall());
+    let limit = match (reason, &results.reservations()[..]) {
         (Some(reason), _) => format!(", but {reason}"),
         (None, []) => String::new(),
         (None, [only]) => format!(", but with {only}"),
@@ -385,8 +399,11 @@ fn without_failure(results: &Results, heading: &str, detail: Detail) -> String {
             format!(", but with {first}, and {}", counted(rest.len(), "further gap"))
         }
     };
-    let ending = one_line(&format!("{claim}{limit}. Next: {}", next_step::of(results)));
-    lines.push(format!("{heading}: {ending}"));
+    // That reason has its own remedy.
+    let is_cut_off = results.review.open.is_empty() && results.cut_off_check().is_some();
+    let next =
+        if is_cut_off { String::new() } else { format!(". Next: {}", next_step::of(results)) };
+    lines.push(format!("{heading}: {}", one_line(&format!("{claim}{limit}{next}"))));
     lines.join("\n")
 }
 

@@ -351,11 +351,16 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
     text += &page.lines(&notes(&system_caveats(system)));
     let asked: String = questions::of_replay(shown).iter().map(questions::Asked::text).collect();
     text += &printable(&asked);
+    text += &printable(&shown.review.text());
     let is_unchecked = shown.is_stale() || divergence.is_some();
     let held = if is_unchecked {
         "not checked"
     } else if shown.is_known() {
         "a known failure"
+    } else if !shown.review.bugs.is_empty() {
+        "an outcome that is marked as a bug"
+    } else if !shown.review.open.is_empty() {
+        "an outcome that needs review"
     } else if asked.is_empty() {
         "everything held"
     } else {

@@ -91,7 +91,7 @@ fn the_last_line_has_the_verdict_the_coverage_and_one_next_step() {
     let quick = "PARTIAL shop: no failure in 1 of 1 quick faults, which are only the likeliest of 2 core faults";
     let all = "HOLDS shop: all 2 core faults at 2 sites, 0 follow-ups and 0 random seeds";
     let timed = Results { ending: Ending::OutOfTime, planned_runs: 2, ..sweep(None, &[], None) };
-    for (results, claim, ending) in [
+    for (results, claim, ending) in vec![
         (timed, effects, ". Next: a --duration of about 0 s would try the 1 remaining core fault"),
         (at_effects(None), effects, ". Next: --depth workload would try 1 more"),
         (sweep(Some(Depth::Quick), &[], None), quick, ". Next: --depth workload would try 1 more"),

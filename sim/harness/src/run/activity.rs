@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_history::check::{NotJudged, Remark};
+use holdover_history::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
 use super::diagnosis::Diagnosis;
@@ -98,6 +99,9 @@ pub(crate) struct Activity {
     /// What the checks of a single run have noted.
     #[serde(skip)]
     pub(crate) remarks: Vec<Remark>,
+    /// Those of a single run without a failure.
+    #[serde(skip)]
+    pub(crate) outcomes: Vec<Outcome>,
     /// The steps of a single run's failure.
     #[serde(skip)]
     pub(crate) diagnosis: Option<Box<Diagnosis>>,

@@ -270,14 +270,26 @@ fn execute(
     activity.relies_on_rules = relies_on_rules;
     if needs_verdict {
         activity.witnesses = trial.witnesses();
-        match own_panic::catch(|| Ok(horizon::look_ahead(&mut trial, &mut run))) {
-            Ok(reach) => activity.reach = reach,
-            Err(bug) => run = trial.result(Some(bug)),
+        let ending = own_panic::catch(|| {
+            let settled = trial.settled(&run);
+            activity.reach = horizon::look_ahead(&mut trial, &mut run);
+            if let Some(settled) = settled
+                && run.finding.is_none()
+            {
+                activity.outcomes = trial.outcomes(settled);
+            }
+            Ok(())
+        });
+        if let Err(bug) = ending {
+            run = trial.result(Some(bug));
         }
         activity.stand_ins = trial.execution.webhook_facts();
     }
     let results = own_panic::catch(|| {
         trial.add_results(&run, &mut activity);
+        if run.finding.is_none() {
+            trial.add_undecided_checks(&mut activity);
+        }
         Ok(())
     });
     let Execution { mut world, runner, .. } = trial.execution;

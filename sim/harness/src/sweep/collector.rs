@@ -14,6 +14,7 @@ use super::digests::RunDigests;
 use super::questions::QuestionPlans;
 use super::records::DivergenceRecord;
 use super::remarks::Remarks;
+use super::review::SeenOutcomes;
 use super::strikes::InjectedFaults;
 use super::{Divergence, EndsAt, Failure, Observations, Outcome, Progress, Strikes, Sweep, Tally};
 use crate::plan::Plan;
@@ -38,6 +39,7 @@ pub(super) struct Summary {
     activity: Activity,
     remarks: Remarks,
     question_plans: QuestionPlans,
+    outcomes: SeenOutcomes,
     feedback: Feedback,
     divergence: Option<Divergence>,
     /// A sentence for the report of the divergence.
@@ -70,6 +72,7 @@ impl Summary {
             activity,
             remarks: Remarks::default(),
             question_plans: QuestionPlans::default(),
+            outcomes: SeenOutcomes::default(),
             feedback: Feedback::default(),
             divergence,
             advice: None,
@@ -95,8 +98,11 @@ impl Summary {
         Self { remarks, ..self }
     }
 
-    pub(super) fn with_question_plans(self, question_plans: QuestionPlans) -> Self {
-        Self { question_plans, ..self }
+    pub(super) fn with_examples(
+        self,
+        (question_plans, outcomes): (QuestionPlans, SeenOutcomes),
+    ) -> Self {
+        Self { question_plans, outcomes, ..self }
     }
 
     /// Marks a run whose finding did not recur.
@@ -335,6 +341,7 @@ impl Collector {
         counts.observations.add_activity(activity);
         counts.observations.remarks.add(summary.remarks);
         counts.observations.question_plans.add(summary.question_plans);
+        counts.observations.outcomes.add(summary.outcomes);
         self.digests.update(digest);
         if let Some(digests) = run_digests {
             digests.push(digest);

@@ -23,6 +23,7 @@ mod completion;
 mod confirmation;
 mod corpus;
 mod counts;
+mod cut_off;
 pub(crate) mod depths;
 #[cfg(feature = "model")]
 mod design;
@@ -40,6 +41,8 @@ pub(crate) mod questions;
 pub(crate) mod records;
 mod remarks;
 pub(crate) mod results;
+pub(crate) mod review;
+mod review_files;
 mod round;
 mod scope;
 mod seeds;

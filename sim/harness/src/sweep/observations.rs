@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::questions::QuestionPlans;
 use super::remarks::Remarks;
+use super::review::SeenOutcomes;
 use crate::run::impact::Impact;
 use crate::run::{Activity, FailureSite};
 
@@ -16,6 +17,8 @@ pub(crate) struct Observations {
     pub(super) remarks: Remarks,
     #[serde(skip_serializing_if = "QuestionPlans::is_empty")]
     pub(super) question_plans: QuestionPlans,
+    #[serde(skip_serializing_if = "SeenOutcomes::is_empty")]
+    pub(super) outcomes: SeenOutcomes,
 }
 
 impl Observations {
@@ -58,5 +61,6 @@ impl Observations {
         self.add_activity(other.activity.unwrap_or_default());
         self.remarks.add(other.remarks);
         self.question_plans.add(other.question_plans);
+        self.outcomes.add(other.outcomes);
     }
 }

@@ -10,12 +10,14 @@ use super::counts::Counts;
 use super::divergence::origin::Recorder;
 use super::injection::Injections;
 use super::results::{Definition, Ending};
+use super::review::{Review, SeenOutcomes};
 use super::shown::{anchored, repeat, save_run};
 use super::{Observations, Results, Shown};
 use crate::check::wording::remarks::clause;
 use crate::plan::handwritten::OPEN_HEAL_AT_US;
 use crate::plan::{Plan, PlanError, SavedPlan, StartUps};
 use crate::random::Seed;
+use crate::review::{AnswerFile, Answers, ReviewError};
 use crate::run::addresses;
 use crate::run::watchdog::{self, HANG_AFTER};
 use crate::search::{BlindSpot, census, in_process, quiet, unused};
@@ -114,6 +116,7 @@ impl Once {
             ..Counts::default()
         };
         let unjudged_rules = std::mem::take(&mut activity.unjudged_rules);
+        counts.observations.outcomes = SeenOutcomes::of_run(activity.outcomes.clone(), None);
         counts.observations.add_activity(activity);
         counts.add_subscriptions(run.heard.iter().cloned());
         let rules = system.rules(&plan.work)?;
@@ -130,8 +133,14 @@ impl Once {
             interface: system.interface(),
             ..Definition::default()
         };
-        let results =
-            Results { definition, counts, ending: Ending::Complete, ..Results::unstarted("") };
+        let review = Review::of(&counts.observations.outcomes, &Answers::default());
+        let results = Results {
+            definition,
+            counts,
+            review,
+            ending: Ending::Complete,
+            ..Results::unstarted("")
+        };
         let plan = anchored(plan, &run, &injections.capture);
         if run.finding.is_some() {
             on_failure(save_run(system, &plan, &run));
@@ -151,6 +160,16 @@ impl Once {
             address_advice: advice.try_recv().map_or_default(|words| words()),
             unused_hosts: unused::notes(&[&census]),
         })
+    }
+
+    /// Applies the user's answers to its outcomes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file cannot be read, or cannot be written although the environment accepts the outcomes.
+    pub fn review_outcomes(&mut self, file: &AnswerFile) -> Result<(), ReviewError> {
+        self.results.review = Review::of_run(&self.results.counts.observations.outcomes, file)?;
+        Ok(())
     }
 
     /// Describes the further run on which a run of this system is waiting, if any.

@@ -3,8 +3,8 @@
 //! They are saved apart from the corpus, because a question is no regression test. Each topic has one file, which a
 //! later sweep replaces.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fmt, fs};
 
 use holdover_events::text::file_stem;
 use serde::{Deserialize, Serialize};
@@ -34,26 +34,27 @@ pub(crate) struct QuestionFile {
     pub(crate) replay_command: String,
 }
 
-impl QuestionPlan {
-    fn save(&mut self, directory: &Path, test_command: Option<&str>) -> Result<PathBuf, PlanError> {
-        let mut saved = SavedPlan::from_toml("a question's plan", &self.toml)?;
-        if let Some(command) = test_command {
-            saved.record_test(command);
-            self.toml = saved.to_toml();
-        }
-        // Several tests may sweep systems of one name.
-        let hash = Sha256::digest(format!("{:?}", (self.open.topic(), saved.test_command())));
-        let path = directory.join(format!(
-            "{}-{}-{}.toml",
-            file_stem(&saved.system),
-            file_stem(&self.open.question.rule),
-            hex::encode(&hash[..4])
-        ));
-        fs::create_dir_all(directory)
-            .map_err(|error| PlanError::File { file: directory.display().to_string(), error })?;
-        saved.save_again(&path)?;
-        Ok(path)
+/// Saves the text of a plan outside the corpus. Its name has a `kind`, and a hash of its `topic`.
+pub(super) fn save_example(
+    toml: &str,
+    plan_directory: &Path,
+    test_command: Option<&str>,
+    kind: &str,
+    topic: &impl fmt::Debug,
+) -> Result<PathBuf, PlanError> {
+    let mut saved = SavedPlan::from_toml("the plan of an example", toml)?;
+    if let Some(command) = test_command {
+        saved.record_test(command);
     }
+    // Several tests may sweep systems of one name.
+    let hash = Sha256::digest(format!("{:?}", (topic, saved.test_command())));
+    let directory = plan_directory.join(directory::QUESTIONS);
+    let (system, kind) = (file_stem(&saved.system), file_stem(kind));
+    let path = directory.join(format!("{system}-{kind}-{}.toml", hex::encode(&hash[..4])));
+    fs::create_dir_all(&directory)
+        .map_err(|error| PlanError::File { file: directory.display().to_string(), error })?;
+    saved.save_again(&path)?;
+    Ok(path)
 }
 
 /// One plan for each topic.
@@ -93,7 +94,8 @@ impl QuestionPlans {
         replay_command: &dyn Fn(&Path) -> String,
     ) {
         for plan in &mut self.0 {
-            let path = plan.save(&plan_directory.join(directory::QUESTIONS), test_command);
+            let (rule, topic) = (&plan.open.question.rule, plan.open.topic());
+            let path = save_example(&plan.toml, plan_directory, test_command, rule, &topic);
             let file = path.map(|path| QuestionFile {
                 path: path.display().to_string(),
                 replay_command: replay_command(&path),

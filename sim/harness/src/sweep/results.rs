@@ -10,10 +10,12 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::counts::Counts;
+use super::cut_off::CutOff;
 use super::digests::RunDigests;
 use super::outcome;
 use super::questions::QuestionPlan;
 use super::records::{ClassRecord, DivergenceRecord, FailureRecord, RenamedPlan, ReplayRecord};
+use super::review::Review;
 use super::{EndsAt, Outcome, Replayed, Sweep};
 use crate::fault::FaultKind;
 use crate::interface::Interface;
@@ -48,9 +50,8 @@ pub(crate) struct Definition {
     /// Groups of rules, of which at least one each must be checked.
     #[serde(default)]
     pub(crate) required_rules: Vec<Vec<String>>,
-    /// Whether hosts were isolated unasked in every run, and the rules that could not have seen their statics then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) cut_off_rules: Option<Vec<String>>,
+    pub(crate) cut_off: Option<CutOff>,
     #[serde(default, rename = "is_from_file")]
     pub(crate) interface: Interface,
     #[serde(default)]
@@ -86,7 +87,7 @@ impl Definition {
                 .collect(),
             rules: demands.map(|demand| (demand.name, demand.meaning)).collect(),
             required_rules: rules.required(),
-            cut_off_rules: system.is_only_isolated_unasked().then(|| rules.with_test_code()),
+            cut_off: CutOff::of(system, &rules),
             known: system.known_failures(),
             design: system.caches.design_verdict.get().cloned(),
             interface: system.interface(),
@@ -167,6 +168,9 @@ pub struct Results {
     /// The missing and unusable inputs of a merge.
     #[serde(skip)]
     pub(crate) shard_problems: Vec<String>,
+    /// A merge applies the answers again, because they may have changed.
+    #[serde(skip)]
+    pub(crate) review: Review,
 }
 
 impl Results {
@@ -192,6 +196,7 @@ impl Results {
             digest: [0; 32],
             run_digests: None,
             shard_problems: Vec::new(),
+            review: Review::default(),
         }
     }
 
@@ -206,7 +211,11 @@ impl Results {
             outcome.sweep.system.rules(&outcome.sweep.system.simplest()).unwrap_or_default();
         let received = rules.heard().into_iter().map(|(event, _)| (event, true));
         let unheard = outcome.unheard_subscriptions.iter().map(|event| (event.clone(), false));
+        let seen = &outcome.observations.outcomes;
+        // A file with a mistake accepts nothing. `assert_holds` and the commands report it.
+        let answers = (!seen.is_empty()).then(|| outcome.sweep.answer_file().load().ok());
         Self {
+            review: Review::of(seen, &answers.flatten().unwrap_or_default()),
             definition: Definition::of(&outcome.sweep, outcome.matrix_cells),
             is_strict: outcome.sweep.system.settings.is_strict,
             planned_runs,

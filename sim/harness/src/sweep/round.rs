@@ -11,11 +11,13 @@ use super::collector::{Collector, Summary};
 use super::confirmation::Confirmation;
 use super::questions::QuestionPlans;
 use super::remarks::RemarkWatch;
+use super::review::SeenOutcomes;
 use super::shown::{anchored, save_run};
 use super::{Divergence, Sweep, divergence};
 use crate::plan::Plan;
-use crate::run::Finding;
+use crate::review::Standing;
 use crate::run::watchdog::{self, Busy, Watchdog};
+use crate::run::{Activity, Finding, Run};
 use crate::search::isolation_trial::run_both_ways;
 use crate::search::{Origin, Search, Survey};
 use crate::stand_in::open_question::OpenQuestion;
@@ -246,26 +248,42 @@ impl Shared {
                     (sweep.hosts)(world, &plan);
                 })
             });
-            let questions = OpenQuestion::among(&activity.stand_ins);
-            let mut question_plans = QuestionPlans::default();
-            if !questions.is_empty() {
-                // Runs without programs are cheap, so only those with a question record their sites.
-                let capture = capture.unwrap_or_else(|| {
-                    let capture = Capture::default();
-                    watched(&sweep.system, &plan, Some(&capture));
-                    capture
-                });
-                let saved = save_run(&sweep.system, &anchored(&plan, &run, &capture), &run);
-                question_plans = QuestionPlans::of_run(questions, &saved);
-            }
-            (feedback, advice, divergence, question_plans)
+            let examples = examples(sweep, (&plan, &run, &activity), capture, |capture| {
+                watched(&sweep.system, &plan, Some(capture));
+            });
+            (feedback, advice, divergence, examples)
         });
         if examined.is_none() && run.finding.is_none() {
             return None;
         }
-        let (feedback, advice, divergence, question_plans) = examined.unwrap_or_default();
+        let (feedback, advice, divergence, examples) = examined.unwrap_or_default();
         let summary = Summary::new(origin, plan, run, (reached, activity), divergence)
-            .with_question_plans(question_plans);
+            .with_examples(examples);
         Some(summary.with_feedback(feedback).with_advice(advice).with_remarks(remarks.finish()))
     }
+}
+
+/// The questions and the outcomes of a run, each with its plan. `repeat` makes the run again.
+fn examples(
+    sweep: &Sweep,
+    (plan, run, activity): (&Plan, &Run, &Activity),
+    mut capture: Option<Capture>,
+    repeat: impl FnOnce(&Capture),
+) -> (QuestionPlans, SeenOutcomes) {
+    let questions = OpenQuestion::among(&activity.stand_ins);
+    if questions.is_empty() && activity.outcomes.is_empty() {
+        return Default::default();
+    }
+    let has_open_outcome = || {
+        let answers = sweep.answer_file().load().unwrap_or_default();
+        activity.outcomes.iter().any(|outcome| answers.standing(outcome) != Standing::Accepted)
+    };
+    // Runs without programs are cheap, so only those that a report shows record their sites.
+    if capture.is_none() && (!questions.is_empty() || has_open_outcome()) {
+        repeat(capture.insert(Capture::default()));
+    }
+    let plan = capture.map_or_else(|| plan.clone(), |capture| anchored(plan, run, &capture));
+    let saved = save_run(&sweep.system, &plan, run);
+    let outcomes = SeenOutcomes::of_run(activity.outcomes.clone(), Some(&saved));
+    (QuestionPlans::of_run(questions, &saved), outcomes)
 }

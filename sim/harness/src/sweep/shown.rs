@@ -8,10 +8,12 @@ use super::divergence::origin::{Recorder, Recording};
 use super::examination::{self, Examination, Examiner, PlanStatus};
 use super::injection::Injections;
 use super::questions::ReplayedQuestions;
+use super::review::{Review, SeenOutcomes};
 use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence};
 use crate::fault::Trigger;
 use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
+use crate::review::{AnswerFile, ReviewError};
 use crate::rule::KnownFailure;
 use crate::run::{Activity, Finding, Run, watchdog};
 use crate::search::isolation_trial::{
@@ -36,11 +38,33 @@ pub struct Shown {
     /// What a replay has found out about a saved failure that holds, or about a plan that has tested nothing.
     examination: Option<Examination>,
     pub(crate) questions: ReplayedQuestions,
+    outcomes: SeenOutcomes,
+    /// Empty until the answers have been applied.
+    pub(crate) review: Review,
 }
 
 impl Shown {
     pub(super) fn new(saved: SavedPlan, run: Run, divergence: Option<Divergence>) -> Self {
-        Self { saved, run, divergence, examination: None, questions: ReplayedQuestions::default() }
+        Self {
+            saved,
+            run,
+            divergence,
+            examination: None,
+            questions: ReplayedQuestions::default(),
+            outcomes: SeenOutcomes::default(),
+            review: Review::default(),
+        }
+    }
+
+    /// Applies the user's answers to the outcomes of a replay, and returns whether they accept all.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file cannot be read, or cannot be written although the environment accepts the outcomes.
+    #[doc(hidden)]
+    pub fn review_outcomes(&mut self, file: &AnswerFile) -> Result<bool, ReviewError> {
+        self.review = Review::of_run(&self.outcomes, file)?;
+        Ok(self.review.passes())
     }
 
     /// Runs one seed of a sweep twice.
@@ -281,7 +305,8 @@ fn replay_as_planned(examiner: &Examiner<'_>, mut saved: SavedPlan) -> Result<Sh
     }
     let all = OpenQuestion::among(&activity.stand_ins);
     let questions = ReplayedQuestions { all, interface: system.interface() };
-    Ok(Shown { saved, run, divergence, examination, questions })
+    let outcomes = SeenOutcomes::of_run(activity.outcomes, None);
+    Ok(Shown { examination, questions, outcomes, ..Shown::new(saved, run, divergence) })
 }
 
 /// The reason why a saved failure is accepted, if it still occurs but is now known.

@@ -10,7 +10,7 @@ use holdover_events::invariant::Need;
 use serde::Serialize;
 
 use super::results::{Ending, Results};
-use super::{Outcome, PlanStatus};
+use super::{Outcome, PlanStatus, cut_off};
 use crate::count::counted;
 use crate::interface::Setting;
 use crate::rule::witness::Gap;
@@ -31,14 +31,12 @@ pub(crate) const INACTIVE: &str =
 pub(crate) const ONLY_FALLIBLE_CLIENTS: &str =
     "the clients may fail under faults, and no rule or assertion decides instead. Add a rule";
 
-const CUT_OFF: &str = "the hosts had to run in processes of their own, where the test cannot see their statics. \
-    If it reads none of those, add `.isolated()` to the system. Otherwise emit their values as events";
-
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Verdict {
     Holds,
     Partial,
+    Undecided,
     Stopped,
     Fails,
 }
@@ -49,6 +47,7 @@ impl Verdict {
         match self {
             Self::Holds => "HOLDS",
             Self::Partial => "PARTIAL",
+            Self::Undecided => "UNDECIDED",
             Self::Stopped => "STOPPED",
             Self::Fails => "FAILS",
         }
@@ -64,7 +63,7 @@ pub(crate) struct MissingReceipt<'a> {
 }
 
 impl Outcome {
-    /// Whether the sweep passed: no run failed, every required situation was reached, and the sweep
+    /// Whether the sweep passed: no run failed, each outcome is accepted, every required situation was reached, and the sweep
     /// was not [idle](Self::is_idle), [silent](Self::is_silent) or [stopped](Self::was_stopped). A
     /// [strict](super::Sweep::strict) sweep must also leave nothing open.
     pub fn holds(&self) -> bool {
@@ -100,10 +99,24 @@ impl Results {
     pub(crate) fn shortfall(&self) -> Option<String> {
         let depth = self.definition.scope.depth.filter(|_| self.misses_depth());
         let unfinished = depth.map(|depth| format!("the depth `{depth}` is unfinished"));
-        self.missing_evidence().or_else(|| self.strict_shortfall()).or(unfinished)
+        self.missing_evidence()
+            .or_else(|| self.undecided_part())
+            .or_else(|| self.strict_shortfall())
+            .or(unfinished)
     }
 
-    /// The [shortfall](Self::shortfall), unless it is only an unfinished depth or a strict sweep's open point.
+    /// Whether a sweep without failures could not have failed.
+    #[doc(hidden)]
+    pub fn lacks_evidence(&self) -> bool {
+        self.missing_evidence().is_some()
+    }
+
+    /// What only the user can decide, if anything.
+    pub(crate) fn undecided_part(&self) -> Option<String> {
+        self.deciding_review()?.open_count().or_else(|| self.cut_off_check())
+    }
+
+    /// The [shortfall](Self::shortfall), unless it is only undecided, or is an unfinished depth or a strict sweep's open point.
     pub(crate) fn missing_evidence(&self) -> Option<String> {
         Some(if !self.found_nothing() {
             return None;
@@ -118,8 +131,6 @@ impl Results {
                 }
             }
             format!("the rule {rule} was not checked, because {}", sentences.join(". "))
-        } else if let Some(check) = self.cut_off_check() {
-            format!("{check} was not checked, because {CUT_OFF}")
         } else if self.is_inactive() {
             format!("not checked, because {INACTIVE}")
         } else if self.is_idle() {
@@ -142,14 +153,11 @@ impl Results {
         })
     }
 
-    /// A check of the test that would pass in vain if it read a `static` of the hosts. No run shows whether it does.
-    fn cut_off_check(&self) -> Option<String> {
-        let rules = self.definition.cut_off_rules.as_ref()?;
-        let activity = self.counts.observations.activity();
-        match rules.first() {
-            Some(rule) => Some(format!("the rule {rule}")),
-            None => activity.is_some_and(|all| all.has_assertion).then(|| "an `ensure!`".into()),
-        }
+    /// The check of the test that may have passed in vain, because it cannot see the statics of the hosts.
+    pub(crate) fn cut_off_check(&self) -> Option<String> {
+        let has_assertion =
+            self.counts.observations.activity().is_some_and(|all| all.has_assertion);
+        self.definition.cut_off.as_ref()?.reason(has_assertion).filter(|_| self.decides_coverage())
     }
 
     /// What prevents a pass regardless of the evidence.
@@ -162,6 +170,7 @@ impl Results {
             self.source_change()
                 .or_else(|| self.design_problems())
                 .or_else(|| self.has_failed_replay().then(|| "a saved plan still fails".into()))
+                .or_else(|| self.deciding_review()?.bug_count())
                 .or_else(|| self.unchecked_plans())
         }
     }
@@ -207,8 +216,8 @@ impl Results {
         } else if !self.found_nothing() {
             Verdict::Fails
         } else if self.missing_evidence().is_none() {
-            // Only the requested depth is unfinished, or a strict sweep has left something open.
-            Verdict::Partial
+            // Otherwise the requested depth is unfinished, or a strict sweep has left something open.
+            if self.undecided_part().is_some() { Verdict::Undecided } else { Verdict::Partial }
         } else if self.was_interrupted() {
             Verdict::Stopped
         } else {
@@ -525,6 +534,9 @@ impl Results {
             {
                 Some(format!("a receipt `{kind}` is missing in {runs}"))
             }
+            _ if self.definition.cut_off.as_ref().is_some_and(|cut_off| cut_off.has_rule(rule)) => {
+                Some(cut_off::REASON.into())
+            }
             _ => self.unchecked_reason(rule),
         }
     }
@@ -564,8 +576,6 @@ impl Results {
             Some("it never received its event".into())
         } else if self.counts.runs == 0 {
             Some("no run was completed".into())
-        } else if self.definition.cut_off_rules.iter().flatten().any(|own| own == rule) {
-            Some(CUT_OFF.into())
         } else {
             self.is_inactive().then(|| INACTIVE.into())
         }

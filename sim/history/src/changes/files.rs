@@ -9,7 +9,8 @@ use crate::history::History;
 use crate::state::leaves::pattern;
 use crate::state::{FilePath, Record};
 
-/// The edits of a file that serve no request make one change for each period of this length.
+/// The edits of a file that serve no request make one change for each period of this length. Once its requests are answered,
+/// a longer pause also ends a change, so that a timer's repair does not hide what a request has written.
 const PERIOD_NS: u64 = 50_000_000;
 
 /// Successive edits of a file with one cause make one change, as those of a truncation and a write do.
@@ -18,6 +19,14 @@ enum Cause {
     Requests(Vec<usize>),
     Background { period: u64 },
     Crash,
+}
+
+/// The change of a file that its next edit may continue.
+struct OpenChange {
+    cause: Cause,
+    /// Its index among the changes.
+    place: usize,
+    edited_ns: u64,
 }
 
 impl FileLog {
@@ -33,14 +42,16 @@ impl FileLog {
         let received = run.requests_to(&self.host.name);
         let mut contents = BTreeMap::new();
         let mut changes = Vec::<StoreChange>::new();
-        // For each file, the cause and the place of the change that may go on.
-        let mut open = BTreeMap::<&str, (Cause, usize)>::new();
+        let mut open = BTreeMap::<&str, OpenChange>::new();
         for edit in &self.edits {
+            let mut is_answered = false;
             let (at_ns, by, cause) = match edit.origin {
                 FileOrigin::Lost { at_ns } if at_ns >= since_ns => (at_ns, None, Cause::Crash),
                 FileOrigin::Written { at_ns, thread } if at_ns >= since_ns => {
                     let requests = received.behind_write(thread, at_ns);
-                    let label = match received.open(thread, at_ns)[..] {
+                    let handled = received.open(thread, at_ns);
+                    is_answered = handled.is_empty();
+                    let label = match handled[..] {
                         [request] => Some(run.operations[request].label().into()),
                         _ => None,
                     };
@@ -62,17 +73,20 @@ impl FileLog {
                 break;
             }
             let path = &*edit.path;
-            if open.get(path).is_some_and(|(own, _)| *own != cause)
-                && let Some((_, place)) = open.remove(path)
-            {
-                changes[place].after = self.version(&contents, path);
+            if let Some(change) = open.get_mut(path) {
+                let pause_ns =
+                    at_ns.saturating_sub(std::mem::replace(&mut change.edited_ns, at_ns));
+                if change.cause != cause || is_answered && pause_ns > PERIOD_NS {
+                    changes[change.place].after = self.version(&contents, path);
+                    open.remove(path);
+                }
             }
             let requests = if let Cause::Requests(requests) = &cause { &requests[..] } else { &[] };
             if !open.contains_key(path) && is_wanted(path, requests) {
                 if changes.len() == count_max {
                     return None;
                 }
-                open.insert(path, (cause, changes.len()));
+                open.insert(path, OpenChange { cause, place: changes.len(), edited_ns: at_ns });
                 changes.push(StoreChange {
                     store: Arc::clone(&self.host.role),
                     collection: pattern(path).into(),
@@ -86,7 +100,7 @@ impl FileLog {
             }
             edit.apply(&mut contents);
         }
-        for (path, (_, place)) in open {
+        for (path, OpenChange { place, .. }) in open {
             changes[place].after = self.version(&contents, path);
         }
         changes.retain(|change| change.before != change.after);

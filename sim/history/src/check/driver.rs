@@ -156,7 +156,12 @@ impl Driver {
     /// Whether the checks of a stage could judge the run, and have asked no question.
     pub fn has_cleared(&self, stage: Stage) -> bool {
         let mut own = self.ledgers.iter().filter(|ledger| ledger.stage == stage);
-        own.all(|ledger| ledger.excused.is_empty() && ledger.rules.values().all(Result::is_ok))
+        self.has_judged(stage) && own.all(|ledger| ledger.excused.is_empty())
+    }
+
+    pub fn has_judged(&self, stage: Stage) -> bool {
+        let mut own = self.ledgers.iter().filter(|ledger| ledger.stage == stage);
+        own.all(|ledger| ledger.rules.values().all(Result::is_ok))
     }
 
     fn first_unsettled<'a>(

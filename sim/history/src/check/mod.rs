@@ -15,6 +15,7 @@ mod cleanup;
 mod drawn_amounts;
 mod driver;
 mod effects;
+mod ending;
 mod harm;
 mod ids;
 mod inspection;
@@ -40,6 +41,7 @@ mod tests;
 
 pub use anomaly::{Anomaly, Compared, Evidence, Excuse, Retried, Stake, Stopped};
 pub use driver::{Driver, Excused};
+pub use ending::Ending;
 pub use harm::Harm;
 pub use ids::Ids;
 pub use look::{Check, Complaint, Look, Moment, Output, Place, ReadRows, Run, Settings, Status};

@@ -235,6 +235,6 @@ fn serial_ids<'a>(
     ids
 }
 
-fn issued_ids<'a>(runs: impl IntoIterator<Item = &'a History>) -> BTreeSet<u32> {
+pub(crate) fn issued_ids<'a>(runs: impl IntoIterator<Item = &'a History>) -> BTreeSet<u32> {
     runs.into_iter().flat_map(|run| &run.writes).filter_map(|write| write.write.issued).collect()
 }

@@ -55,12 +55,12 @@ pub(super) struct Masked<'a> {
 
 /// What a comparison of two runs must overlook in any text.
 #[derive(Clone, Copy)]
-pub(super) struct Noise<'a> {
-    pub(super) replicas: &'a [String],
+pub(crate) struct Noise<'a> {
+    pub(crate) replicas: &'a [String],
     /// Whether the runs have different serial ids, which a text may quote.
-    pub(super) has_shifted_ids: bool,
+    pub(crate) has_shifted_ids: bool,
     /// The ids that stand-ins have issued. They are equal without faults, but not after a retry.
-    pub(super) issued: &'a BTreeSet<u32>,
+    pub(crate) issued: &'a BTreeSet<u32>,
 }
 
 impl TableLayout {
@@ -246,7 +246,7 @@ fn mask_time(value: &str, usual_days: &BTreeSet<Date>) -> String {
     day_of(value).filter(is_unusual).map_or(MASK.into(), |day| day.to_string())
 }
 
-fn mask_value(value: &str, noise: Noise<'_>) -> String {
+pub(crate) fn mask_value(value: &str, noise: Noise<'_>) -> String {
     if date_of(value).is_some() {
         return value.into();
     }

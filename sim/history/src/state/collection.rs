@@ -28,6 +28,10 @@ pub struct CollectionId {
 }
 
 impl CollectionId {
+    pub(crate) fn project_depth(&self) -> usize {
+        self.project_depth
+    }
+
     /// Its pattern or the name of one of its records, without the project's directory.
     pub(crate) fn local<'a>(&self, name: &'a str) -> &'a str {
         name.splitn(self.project_depth + 1, '/').last().unwrap_or(name)
@@ -46,6 +50,8 @@ pub struct Value {
     pub(crate) time_s: Option<i64>,
     /// Whether it says that some work has failed for good, or waits for a person.
     pub(crate) is_failure: bool,
+    /// Whether the user has declared that.
+    pub(crate) is_declared: bool,
 }
 
 impl Value {
@@ -141,8 +147,9 @@ impl State {
                 let timeless = mask_times(&hide_replicas(&leaf.value, replicas), now_s);
                 let time_s = if timeless == "*" { unix_s(&leaf.value) } else { None };
                 let record = Arc::clone(&name);
-                let value = Value { record, text: leaf.value, timeless, time_s, is_failure };
-                collection.fields.entry(leaf.path).or_default().push(value);
+                let Leaf { path, value: text, is_declared, .. } = leaf;
+                let value = Value { record, text, timeless, time_s, is_failure, is_declared };
+                collection.fields.entry(path).or_default().push(value);
             }
         }
         state

@@ -10,11 +10,11 @@ use holdover_wire::{Access, Change, ResponseClass, redis};
 
 use super::attempts::Attempts;
 use super::jobs::Jobs;
-use super::snapshot::{Collection, Item, outer_field};
 use super::succession::{Rivals, Succession};
 use crate::changes::{KeyChanges, StoreChange};
 use crate::history::History;
 use crate::operation::{Host, HostKind, Operation, Store};
+use crate::snapshot::{Collection, Item, outer_field};
 
 /// A call of the old attempt, or of a server that handles one.
 #[derive(Clone, Copy, Debug)]
@@ -31,6 +31,8 @@ pub(super) struct OwnChange {
     pub(super) change: StoreChange,
     pub(super) call: LateCall,
     pub(super) evidence: Evidence,
+    /// Whether that call was still open. A later write may be a timer's, which takes nothing back.
+    pub(super) is_during_call: bool,
 }
 
 /// An item that the old attempt has added, changed or removed.

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::late::{Evidence, LateChange, OldAttempt, OwnChange};
 use super::on_disk::Twin;
-use super::snapshot::{Collection, CollectionKind, Item, Snapshot};
 use crate::changes::{ItemId, StoreChange, Version, version_of_row};
 use crate::check::NotJudged;
 use crate::history::History;
 use crate::rows::{Row, Table};
+use crate::snapshot::{Collection, CollectionKind, Item, Snapshot, table_of};
 use crate::text::group;
 
 impl OldAttempt<'_> {
@@ -23,10 +23,18 @@ impl OldAttempt<'_> {
     ) -> Result<Vec<LateChange>, NotJudged> {
         let mut own = self.changes_by_calls();
         own.extend(self.changes_on_disks(twin)?);
-        let items = group(own.iter().enumerate(), |(place, OwnChange { change, evidence, .. })| {
+        let items = group(own.iter().enumerate(), |(place, own)| {
+            let StoreChange { store, collection, item, .. } = &own.change;
             // Nothing shows which changes of a table without a key belong together.
-            let is_keyless = matches!(&change.item, ItemId::Row(key) if key.is_empty());
-            (&change.store, &change.collection, &change.item, *evidence, is_keyless.then_some(*place))
+            let is_keyless = matches!(item, ItemId::Row(key) if key.is_empty());
+            (
+                store,
+                collection,
+                item,
+                own.evidence,
+                own.is_during_call,
+                is_keyless.then_some(*place),
+            )
         });
         let changes = items.into_values().filter_map(|versions| {
             self.joined(versions.into_iter().map(|(_, own)| own).collect(), before, snapshot)
@@ -42,7 +50,12 @@ impl OldAttempt<'_> {
         let all = rows.chain(self.key_changes.values().flatten()).chain(&at_stand_ins);
         let own = all.filter_map(|change| {
             let call = self.own_call(change.call()?).filter(|call| self.is_logged(call.index))?;
-            Some(OwnChange { change: change.clone(), call, evidence: Evidence::Exclusive })
+            Some(OwnChange {
+                change: change.clone(),
+                call,
+                evidence: Evidence::Exclusive,
+                is_during_call: true,
+            })
         });
         own.collect()
     }
@@ -96,11 +109,6 @@ impl OldAttempt<'_> {
         let collection = Collection { kind: CollectionKind::Table, role, name };
         Some((collection, key.clone(), rows.map(|row| Some(row?.1))))
     }
-}
-
-fn table_of<'a>(change: &StoreChange, run: &'a History) -> Option<&'a Table> {
-    let mut tables = run.tables.iter().flatten();
-    tables.find(|table| table.role == change.store && table.path == *change.collection)
 }
 
 /// The row of a change at the end of an earlier history, if its stream has left out some of the `old` values.

@@ -16,6 +16,7 @@
 
 mod attempts;
 mod changed_rows;
+mod claimed_cells;
 mod jobs;
 mod late;
 mod lease_request;
@@ -23,14 +24,13 @@ mod listed;
 mod logged;
 mod on_disk;
 mod result;
-mod snapshot;
 mod succession;
 #[cfg(test)]
 mod tests;
 mod unlogged;
 mod verdict;
 
+pub(crate) use claimed_cells::ClaimedCell;
 pub use jobs::{Jobs, Stall};
-pub use snapshot::{Collection, CollectionKind};
 pub use succession::{Rehearsed, Succession, stop_before_ns};
 pub use verdict::{Experiment, FieldChange, Scenes, StaleBreach, StaleEffect, Verdict, judge};

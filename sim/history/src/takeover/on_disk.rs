@@ -71,7 +71,9 @@ impl OldAttempt<'_> {
                 Overlap::Fields => Evidence::SharedWithOthers,
                 Overlap::None => Evidence::Exclusive,
             };
-            Some(OwnChange { change, call, evidence })
+            let is_during_call =
+                change.at_ns <= self.run.call(call.index).answered_ns.unwrap_or(u64::MAX);
+            Some(OwnChange { change, call, evidence, is_during_call })
         });
         Ok(own.collect())
     }

@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 
 use holdover_standin::words::has_any;
 
-use super::snapshot::{Collection, CollectionKind, Item, Items, Snapshot, Value, outer_field};
 use crate::comparison::{hide_replicas, is_generated, replace_words};
 use crate::rows::{Column, suggests_log};
 use crate::rules::state::is_bookkeeping;
+use crate::snapshot::{Collection, CollectionKind, Item, Items, Snapshot, Value, outer_field};
 use crate::state::{Omission, PRESENCE, Source};
 use crate::text::{ASSUMED_STATES, Words, has_digit, is_name, surplus};
 use crate::work::messages::{NamedWords, words};

@@ -9,6 +9,7 @@ use crate::check::NotJudged;
 use crate::history::History;
 use crate::operation::Operation;
 use crate::rows::Tables;
+use crate::snapshot::Collection;
 use crate::state::{Content, Record, State};
 use crate::testing::{Script, host, run, table};
 

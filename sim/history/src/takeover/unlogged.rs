@@ -9,10 +9,10 @@ use std::collections::BTreeSet;
 use holdover_wire::{Change, redis};
 
 use super::late::{Evidence, LateCall, LateChange, OldAttempt, assigns, may_write};
-use super::snapshot::{Collection, CollectionKind, Item, Snapshot};
 use crate::history::History;
 use crate::operation::Operation;
 use crate::rows::table::bare_name;
+use crate::snapshot::{Collection, CollectionKind, Item, Snapshot};
 use crate::state::Source;
 use crate::stored_text;
 

@@ -18,12 +18,12 @@ use holdover_wire::field_name::announces_credential;
 use super::jobs::Jobs;
 use super::late::{Evidence, LateCall, LateChange, OldAttempt, assigns, is_opaque, may_write};
 use super::result::{Comparison, Difference, Weight, Worker};
-use super::snapshot::{Collection, CollectionKind, Item, Snapshot, Value, outer_field};
 use super::succession::{Rivals, Succession};
 use crate::changes::{ItemId, RecordVersions, RowVersions, Versions};
 use crate::check::NotJudged;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
+use crate::snapshot::{Collection, CollectionKind, Item, Snapshot, Value, outer_field};
 use crate::state::{PRESENCE, Source};
 use crate::text::has_digit;
 use crate::work::messages::Target;
@@ -165,7 +165,9 @@ impl Judge<'_> {
             return Ok(self.broken(effect));
         }
         let may_have_landed = |change: &LateChange| {
-            change.is_shared() && change.call.at_destination.is_some() && !change.fields().is_empty()
+            change.is_shared()
+                && change.call.at_destination.is_some()
+                && !change.fields().is_empty()
         };
         if changes.iter().any(may_have_landed) {
             return Err(NotJudged::SharedChange);
@@ -176,6 +178,7 @@ impl Judge<'_> {
             change.evidence != Evidence::SharedWithWorker
                 && !may_be_read
                 && !self.records_rejection(change)
+                && !self.is_refused_by_destination(change.call.root)
         });
         let writes = landed.map(|change| self.call(change.call.root));
         let writes: Vec<_> =
@@ -301,6 +304,13 @@ impl Judge<'_> {
                 && changes.iter().all(|change| change.collection.role != peer.role)
         };
         self.old.writes().filter(is_unseen).collect()
+    }
+
+    /// Such a server may still keep count of its requests.
+    fn is_refused_by_destination(&self, index: usize) -> bool {
+        let call = self.call(index);
+        call.peer_name().is_some_and(|peer| self.experiment.is_destination(peer))
+            && matches!(call.delivery.served, Some(ResponseClass::Error(_)))
     }
 
     /// Whether a change only adds an item for a request that was refused.

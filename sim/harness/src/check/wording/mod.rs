@@ -4,6 +4,7 @@ mod contrast;
 mod credential;
 mod expiry;
 mod ids;
+pub(crate) mod outcome;
 mod race;
 pub(crate) mod remarks;
 mod retry;

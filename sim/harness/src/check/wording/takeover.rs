@@ -2,10 +2,9 @@
 
 use holdover_events::text::one_line;
 use holdover_history::Operation;
+use holdover_history::snapshot::{Collection, CollectionKind};
 use holdover_history::state::Source;
-use holdover_history::takeover::{
-    Collection, CollectionKind, FieldChange, StaleBreach, StaleEffect,
-};
+use holdover_history::takeover::{FieldChange, StaleBreach, StaleEffect};
 
 use super::state::shown_name;
 use super::{Words, credential, row_table};

@@ -46,6 +46,7 @@ pub fn of_results(results: &Results) -> String {
     problems(&mut page, results);
     page.push_str("</header>\n");
     found(&mut page, results);
+    outcomes(&mut page, results);
     questions(&mut page, results);
     statistics(&mut page, results);
     if results.definition.sites.is_empty() {
@@ -60,6 +61,9 @@ pub fn of_results(results: &Results) -> String {
 
 /// The style of the page's header, and the verdict in words.
 fn headline(results: &Results) -> (&'static str, String) {
+    if results.verdict() == Verdict::Undecided {
+        return ("partial", "no failure, but undecided".into());
+    }
     if !results.holds() {
         let findings: Vec<_> =
             results.first_failures().map(|first| escaped(&first.finding)).collect();
@@ -96,6 +100,12 @@ fn problems(page: &mut String, results: &Results) {
             "<p><strong>Runs are nondeterministic:</strong> {}</p>",
             escaped(&divergence.explanation)
         );
+    }
+}
+
+fn outcomes(page: &mut String, results: &Results) {
+    if let Some(review) = results.deciding_review().filter(|review| !review.passes()) {
+        let _ = writeln!(page, "<h2>Outcomes</h2>\n<pre>{}</pre>", escaped(&review.text()));
     }
 }
 

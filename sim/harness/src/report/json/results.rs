@@ -9,12 +9,14 @@ use serde_json::{Map, Value};
 
 use super::{ClassReport, DivergenceReport, Examined, FailureReport, ReplayedReport, SweepReport};
 use crate::report::questions::{self, Asked};
+use crate::review::OpenOutcome;
 use crate::rule::KnownFailure;
 use crate::run::Reach;
 use crate::search::{BlindSpot, Origin, UndecodedLink};
 use crate::sweep::Results;
 use crate::sweep::depths::Coverage;
 use crate::sweep::records::{ClassRecord, FailureRecord, RenamedPlan, ReplayRecord};
+use crate::sweep::review::Review;
 use crate::sweep::shard::{ShardFile, ShardState};
 use crate::sweep::verdict::Verdict;
 use crate::system::Depth;
@@ -36,6 +38,7 @@ struct Report<'a> {
     rules: Vec<RuleReport<'a>>,
     known: Vec<KnownReport<'a>>,
     questions: Vec<Asked>,
+    outcomes: OutcomesReport<'a>,
     undecoded: Vec<&'a UndecodedLink>,
     left_out: Vec<crate::report::databases::LeftOut<'a>>,
     /// The number of runs in which a client that may fail did so, or hung.
@@ -55,6 +58,30 @@ struct Report<'a> {
     shard_problems: &'a [String],
     #[serde(flatten)]
     shard: Option<&'a dyn erased_serde::Serialize>,
+}
+
+#[derive(Default, Serialize)]
+struct OutcomesReport<'a> {
+    open: Vec<OutcomeReport<'a>>,
+    bugs: Vec<OutcomeReport<'a>>,
+    accepted: usize,
+    unused_answers: &'a [String],
+}
+
+#[derive(Serialize)]
+struct OutcomeReport<'a> {
+    id: String,
+    #[serde(flatten)]
+    outcome: &'a OpenOutcome,
+}
+
+impl<'a> OutcomesReport<'a> {
+    fn of(review: &'a Review) -> Self {
+        let [open, bugs] = [&review.open, &review.bugs].map(|all| {
+            all.iter().map(|outcome| OutcomeReport { id: outcome.id(), outcome }).collect()
+        });
+        Self { open, bugs, accepted: review.accepted_count, unused_answers: &review.unused }
+    }
 }
 
 /// A [`FailureReport`] with the keys that only [`Results`] can supply.
@@ -131,6 +158,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
     let replayed = results.corpus.iter().map(|replay| replay.found.as_str());
     let saved_plans = results.corpus.iter().map(|replay| Examined {
         questions: Vec::new(),
+        outcomes: Vec::new(),
         report: PlanFile { file: &replay.file },
         examination: replay.examination.clone(),
     });
@@ -168,6 +196,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         rules: results.own_rules().into_iter().map(|name| rule(results, name)).collect(),
         known: results.known().map(|(entry, runs)| KnownReport { entry, runs }).collect(),
         questions: questions::all(results),
+        outcomes: results.deciding_review().map_or_default(OutcomesReport::of),
         undecoded: results.definition.blind_spots.iter().filter_map(BlindSpot::link).collect(),
         left_out: crate::report::databases::left_out(results),
         tolerated_client_failures: results.client_failures().0,

@@ -14,8 +14,10 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
+use holdover_history::History;
 use holdover_history::rows::Tables;
 
 use super::history::Sights;
@@ -106,6 +108,8 @@ pub(super) struct Execution<'a> {
     state_readings: usize,
     /// The rows of the latest reading.
     pub(super) latest_tables: Option<Tables>,
+    /// The run as the checks have last read it, with its rows and perhaps its state.
+    pub(super) latest_reading: Option<Arc<History>>,
     /// The reasons why the checks have got no rows from it.
     pub(super) unread_facts: Facts,
     pub(super) interludes: Interludes,
@@ -200,6 +204,7 @@ impl<'a> Execution<'a> {
             has_read_back: false,
             state_readings: 0,
             latest_tables: None,
+            latest_reading: None,
             unread_facts: Facts::new(),
             interludes: Interludes::default(),
         })

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use holdover_history::History;
 use holdover_history::check::{self, DefaultRule, NotJudged, Place, Settings as _};
+use holdover_history::snapshot::{Collection, CollectionKind};
 use holdover_history::takeover::{self, Jobs, Scenes, Succession, Verdict};
 
 use super::Finding;
@@ -91,6 +92,12 @@ impl Takeover {
     /// The fault-free run, to whose operations a verdict refers.
     pub(super) fn scene(&self) -> Option<&Made> {
         Some(&self.staging.as_ref().ok()?.scene)
+    }
+
+    /// The label of the request before which the worker stalls.
+    pub(super) fn stalled_request(&self) -> Option<&str> {
+        let Staging { scene, rehearsal, .. } = self.staging.as_ref().ok()?;
+        Some(scene.history.operations[rehearsal.succession.stall.step].label())
     }
 
     /// Lets the worker stall, be replaced and resume. The result is the check of that, unless the run has no verdict.
@@ -207,18 +214,14 @@ impl takeover::Experiment for Experiment<'_> {
             || self.settings.has_rule(DefaultRule::EffectOnce, Place::StandIn(role))
     }
 
-    fn compares(&self, collection: &takeover::Collection) -> bool {
+    fn compares(&self, collection: &Collection) -> bool {
         let role = &*collection.role;
         let (default, place) = match collection.kind {
-            takeover::CollectionKind::Table => {
-                (DefaultRule::SameData, Place::Table(role, &collection.name))
-            }
-            takeover::CollectionKind::Records(_) => (DefaultRule::SameData, Place::Records(role)),
-            takeover::CollectionKind::Objects => {
-                (DefaultRule::NoStaleOverwrite, Place::StandIn(role))
-            }
+            CollectionKind::Table => (DefaultRule::SameData, Place::Table(role, &collection.name)),
+            CollectionKind::Records(_) => (DefaultRule::SameData, Place::Records(role)),
+            CollectionKind::Objects => (DefaultRule::NoStaleOverwrite, Place::StandIn(role)),
             // These are left to `effect-once`.
-            takeover::CollectionKind::Effects => return false,
+            CollectionKind::Effects => return false,
         };
         self.settings.has_rule(default, place)
     }

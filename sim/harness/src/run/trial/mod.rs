@@ -1,6 +1,7 @@
 //! The phases of a run, from its faults to its last check.
 
 mod earlier;
+mod ending;
 mod results;
 mod view;
 

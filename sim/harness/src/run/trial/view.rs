@@ -259,6 +259,11 @@ impl<'a, 'b> View<'a, 'b> {
         })
     }
 
+    fn keep_reading(&self, history: Arc<History>) -> Arc<History> {
+        self.execution.borrow_mut().latest_reading = Some(Arc::clone(&history));
+        history
+    }
+
     fn references(&self) -> &References<'b> {
         self.references.get_or_init(|| self.execution.borrow().references())
     }
@@ -427,10 +432,11 @@ impl check::Run for View<'_, '_> {
             }
             let timetable = Some(Timetable::ending_before(teardown_ns));
             let cut = ReferencePlan::exact(references.plan.clone(), references.wait, timetable);
-            return Some(ReadRows { history: references.make(cut)?.history, is_cut_short: true });
+            let history = self.keep_reading(references.make(cut)?.history);
+            return Some(ReadRows { history, is_cut_short: true });
         }
         history.set_tables(tables?);
-        Some(ReadRows { history: history.into(), is_cut_short: false })
+        Some(ReadRows { history: self.keep_reading(history.into()), is_cut_short: false })
     }
 
     fn may_have_state(&self) -> bool {
@@ -445,7 +451,7 @@ impl check::Run for View<'_, '_> {
         let model = self.execution.borrow().read_model();
         let reading = self.advance(None, |execution| Ok(execution.read_state(&history, &model)));
         history.state = Some(reading.ok()??.state);
-        Some(history.into())
+        Some(self.keep_reading(history.into()))
     }
 
     fn with_latest_rows(&self) -> Arc<History> {

@@ -133,8 +133,7 @@ fn sum(shards: Vec<Results>) -> Option<Results> {
     let mut whole = shards.into_iter().reduce(|mut whole, part| {
         whole.planned_runs += part.planned_runs;
         whole.is_strict |= part.is_strict;
-        whole.definition.cut_off_rules =
-            whole.definition.cut_off_rules.or(part.definition.cut_off_rules);
+        whole.definition.cut_off = whole.definition.cut_off.or(part.definition.cut_off);
         whole.ending = whole.ending.max(part.ending);
         whole.wall = whole.wall.max(part.wall);
         whole.counts.add(part.counts);

@@ -89,6 +89,12 @@ impl AnySystem {
             && self.caches.isolation_trial.get().is_some_and(|trial| !trial.passed.is_empty())
     }
 
+    /// The mutable statics that the user's own crates define. `None` if the executable does not say.
+    pub(crate) fn project_statics() -> Option<Vec<String>> {
+        let crates = crate::cargo::project_crates()?;
+        platform::mutable_statics(&|name| crates.iter().any(|own| own == name))
+    }
+
     pub(crate) fn note_spoiled_process(&self) {
         self.note_statics();
         self.caches.is_process_spoiled.store(true, Ordering::Relaxed);
@@ -115,7 +121,7 @@ pub(in crate::system) use platform::isolate;
     any(target_arch = "x86_64", target_arch = "aarch64")
 ))]
 mod platform {
-    pub(super) use holdover_process::isolate_some;
+    pub(super) use holdover_process::{isolate_some, mutable_statics};
 
     pub(crate) fn isolate(world: &mut super::World) {
         holdover_process::isolate(world, holdover_process::Limits::default());
@@ -132,6 +138,10 @@ mod platform {
 
     /// No host passes the trial then.
     pub(super) fn isolate_some(_: &mut World, _: BTreeSet<String>, _: bool) {}
+
+    pub(super) fn mutable_statics(_: &dyn Fn(&str) -> bool) -> Option<Vec<String>> {
+        None
+    }
 
     pub(crate) fn isolate(_: &mut World) {
         panic!(

@@ -3,7 +3,7 @@
 //! A *collection* is a table, or the keys, files, objects or reads whose names differ only in ids. Each of its *items*
 //! has fields, and each field any number of values. `NULL` and an empty text are no values.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::changes::{ItemId, StoreChange, Version};
@@ -11,7 +11,7 @@ use crate::comparison::mask_times;
 use crate::history::History;
 use crate::rows::{Column, Row, Table, names_table};
 use crate::state::leaves::{add_value, pattern};
-use crate::state::{Omission, PRESENCE, Source};
+use crate::state::{CollectionId, Omission, PRESENCE, Source, State};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum CollectionKind {
@@ -33,7 +33,7 @@ pub struct Collection {
 
 impl Collection {
     /// The collection and the key of a change's item, unless that is a row.
-    pub(super) fn of_record(change: &StoreChange) -> Option<(Self, String)> {
+    pub(crate) fn of_record(change: &StoreChange) -> Option<(Self, String)> {
         let (kind, key) = match &change.item {
             ItemId::Row(_) => return None,
             ItemId::Key { name, .. } => (CollectionKind::Records(Source::Key), name.clone()),
@@ -45,7 +45,12 @@ impl Collection {
         Some((Self { kind, role, name }, key))
     }
 
-    pub(super) fn is_table(&self, role: &str, table: &str) -> bool {
+    pub(crate) fn of_records(id: &CollectionId) -> Self {
+        let kind = CollectionKind::Records(id.source);
+        Self { kind, role: Arc::clone(&id.role), name: id.pattern.clone() }
+    }
+
+    pub(crate) fn is_table(&self, role: &str, table: &str) -> bool {
         self.kind == CollectionKind::Table
             && *self.role == *role
             && (names_table(&self.name, table) || names_table(table, &self.name))
@@ -53,63 +58,79 @@ impl Collection {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Value {
-    pub(super) text: String,
+pub(crate) struct Value {
+    pub(crate) text: String,
     /// Its text with `*` for each time.
-    pub(super) timeless: String,
+    pub(crate) timeless: String,
 }
 
 /// The values of each field. That of [`PRESENCE`] has one.
-pub(super) type Item = BTreeMap<String, Vec<Value>>;
+pub(crate) type Item = BTreeMap<String, Vec<Value>>;
 
 #[derive(Default)]
-pub(super) struct Items {
-    pub(super) all: BTreeMap<String, Item>,
+pub(crate) struct Items {
+    pub(crate) all: BTreeMap<String, Item>,
     /// Empty unless it is a table.
-    pub(super) columns: Vec<Column>,
+    pub(crate) columns: Vec<Column>,
     /// Why other rules leave it out.
-    pub(super) omission: Option<Omission>,
+    pub(crate) omission: Option<Omission>,
     /// The time that each key with an expiry had left.
-    pub(super) ttls_ns: BTreeMap<Arc<str>, u64>,
+    pub(crate) ttls_ns: BTreeMap<Arc<str>, u64>,
+    /// The keys, files and answers with a state that the user has declared.
+    pub(crate) declared: BTreeSet<String>,
+    /// The number of slashes at the start of a file's path that only say where the project is.
+    pub(crate) project_depth: usize,
 }
 
 impl Items {
-    pub(super) fn values<'a>(&'a self, field: &'a str) -> impl Iterator<Item = &'a Value> {
+    pub(crate) fn values<'a>(&'a self, field: &'a str) -> impl Iterator<Item = &'a Value> {
         self.all.values().filter_map(move |item| item.get(field)).flatten()
     }
 }
 
-pub(super) struct Snapshot {
-    pub(super) collections: BTreeMap<Collection, Items>,
+pub(crate) struct Snapshot {
+    pub(crate) collections: BTreeMap<Collection, Items>,
     now_s: i64,
 }
 
 impl Snapshot {
     /// `now_s` is near the clocks of the run.
-    pub(super) fn of(history: &History, now_s: i64) -> Self {
+    pub(crate) fn of(history: &History, now_s: i64) -> Self {
+        Self::of_parts(history, history.tables.iter().flatten(), history.state.as_ref(), now_s)
+    }
+
+    /// The stand-ins of a history, with some of its tables and a view of its state.
+    pub(crate) fn of_parts<'a>(
+        history: &History,
+        tables: impl IntoIterator<Item = &'a Table>,
+        state: Option<&State>,
+        now_s: i64,
+    ) -> Self {
         let mut snapshot = Self { collections: BTreeMap::new(), now_s };
-        for table in history.tables.iter().flatten() {
+        for table in tables {
             snapshot.add_table(table);
         }
-        snapshot.add_records(history);
+        if let Some(state) = state {
+            snapshot.add_records(state);
+        }
         snapshot.add_writes(history);
         snapshot
     }
 
-    pub(super) fn item(&self, collection: &Collection, key: &str) -> Option<&Item> {
+    pub(crate) fn item(&self, collection: &Collection, key: &str) -> Option<&Item> {
         self.collections.get(collection)?.all.get(key)
     }
 
-    pub(super) fn ttl_ns(&self, collection: &Collection, key: &str) -> Option<u64> {
+    pub(crate) fn ttl_ns(&self, collection: &Collection, key: &str) -> Option<u64> {
         self.collections.get(collection)?.ttls_ns.get(key).copied()
     }
 
-    pub(super) fn item_count(&self, collection: &Collection) -> usize {
+    pub(crate) fn item_count(&self, collection: &Collection) -> usize {
         self.collections.get(collection).map_or(0, |items| items.all.len())
     }
 
     /// Whether two snapshots have the same items in some collections.
-    pub(super) fn is_like(&self, other: &Self, is_compared: impl Fn(&Collection) -> bool) -> bool {
+    pub(crate) fn is_like(&self, other: &Self, is_compared: impl Fn(&Collection) -> bool) -> bool {
         let [own, other] = [self, other].map(|snapshot| {
             let compared = snapshot.collections.iter().filter(|(id, _)| is_compared(id));
             compared.map(|(id, items)| (id, &items.all))
@@ -127,7 +148,7 @@ impl Snapshot {
     }
 
     /// A row with its key.
-    pub(super) fn item_of(&self, table: &Table, row: &Row) -> (String, Item) {
+    pub(crate) fn item_of(&self, table: &Table, row: &Row) -> (String, Item) {
         let has_key = table.columns.iter().any(|column| column.is_key);
         let mut item = self.new_item();
         let mut key = Vec::new();
@@ -150,7 +171,7 @@ impl Snapshot {
     }
 
     /// A key, a file or an object.
-    pub(super) fn item_of_record(&self, version: &Version) -> Item {
+    pub(crate) fn item_of_record(&self, version: &Version) -> Item {
         let mut item = Item::new();
         for (field, texts) in version {
             for value in texts.iter().filter_map(|text| self.value(text)) {
@@ -182,22 +203,25 @@ impl Snapshot {
     }
 
     /// A queue's own keys count here, and so do those that expire.
-    fn add_records(&mut self, history: &History) {
-        for (id, records) in history.state.iter().flat_map(|state| &state.collections) {
+    fn add_records(&mut self, state: &State) {
+        for (id, records) in &state.collections {
             if !matches!(records.omission, None | Some(Omission::Queue | Omission::Expires)) {
                 continue;
             }
             for (field, values) in &records.fields {
                 for value in values {
-                    let is_key = id.source == Source::Key;
-                    let collection = Collection {
-                        kind: CollectionKind::Records(id.source),
-                        role: Arc::clone(&id.role),
-                        name: if is_key { pattern(&value.record) } else { id.pattern.clone() },
-                    };
+                    let mut collection = Collection::of_records(id);
+                    // The state has all keys of a queue under one name.
+                    if records.omission == Some(Omission::Queue) {
+                        collection.name = pattern(&value.record);
+                    }
                     let own = self.value(&value.text);
                     let items = self.collections.entry(collection).or_default();
                     items.omission = items.omission.or(records.omission);
+                    items.project_depth = id.project_depth();
+                    if value.is_declared {
+                        items.declared.insert(value.record.to_string());
+                    }
                     if let Some(ttl_ns) = records.ttls_ns.get(&value.record) {
                         items.ttls_ns.insert(Arc::clone(&value.record), *ttl_ns);
                     }
@@ -223,7 +247,12 @@ impl Snapshot {
     }
 }
 
+pub(crate) fn table_of<'a>(change: &StoreChange, run: &'a History) -> Option<&'a Table> {
+    let mut tables = run.tables.iter().flatten();
+    tables.find(|table| table.role == change.store && table.path == *change.collection)
+}
+
 /// The column, or the field of a hash, that has a path.
-pub(super) fn outer_field(path: &str) -> &str {
+pub(crate) fn outer_field(path: &str) -> &str {
     path.split(['.', '[']).next().unwrap_or(path)
 }

@@ -1,0 +1,90 @@
+//! The outcomes of a run without a failure. They are found after its verdict, so they change neither that nor its digest.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use holdover_history::History;
+use holdover_history::check::{DefaultRule, Ending, NotJudged, Remark, Stage};
+use holdover_history::outcome::{Change, Outcome};
+
+use super::Trial;
+use crate::check::wording::outcome::without_secrets;
+use crate::run::execution::Execution;
+use crate::run::takeovers::Takeover;
+use crate::run::{Activity, Run};
+use crate::stand_in::open_question::OpenQuestion;
+use crate::system::horizon::LookAhead;
+
+/// A run whose checks are over, and which is yet to look ahead.
+pub(in crate::run) struct Settled {
+    /// `None` if it has failed. A late recovery may still let it pass.
+    history: Option<Arc<History>>,
+    at: Duration,
+}
+
+impl Trial<'_> {
+    /// `None` if the run can have no outcome. One that does not look ahead in full only serves to shrink or explain a
+    /// failure, and the rules of MCP agents compare their state themselves.
+    pub(in crate::run) fn settled(&self, run: &Run) -> Option<Settled> {
+        let Execution { system, settings, world, latest_reading, .. } = &self.execution;
+        let is_staged = if self.race.is_some() {
+            !self.driver.has_judged(Stage::Race) || self.race_remark.is_some()
+        } else {
+            self.is_takeover() && !self.is_past_takeover
+        };
+        let is_compared = system.horizon().look_ahead == LookAhead::Always
+            && !(system.skips_verdict() || system.skips_comparisons() || system.has_agents())
+            && !(settings.is_empty() || run.faults_fired.is_empty() || is_staged)
+            && !self.execution.was_quiet();
+        is_compared.then(|| {
+            let latest =
+                || latest_reading.clone().unwrap_or_else(|| self.execution.history().into());
+            Settled { history: run.finding.is_none().then(latest), at: world.now() }
+        })
+    }
+
+    /// The damage of a known failure would show again, so such a run has none.
+    pub(in crate::run) fn outcomes(&mut self, settled: Settled) -> Vec<Outcome> {
+        if !self.execution.triage.matched.borrow().is_empty() {
+            return Vec::new();
+        }
+        let has_looked_ahead = self.execution.world.now() > settled.at;
+        let race = self.race.as_ref().map(|race| race.check.clone());
+        // Reading the rows again must not change what the summary says about them.
+        let unread_facts = self.execution.unread_facts.clone();
+        let outcomes = self.drive(|_, view| {
+            let settled = settled.history;
+            Ok(Ending { run: view, settled, has_looked_ahead, race: race.as_ref() }.outcomes())
+        });
+        self.execution.unread_facts = unread_facts;
+        let secrets = self.execution.world.secrets();
+        outcomes.into_iter().flatten().map(|outcome| without_secrets(outcome, &secrets)).collect()
+    }
+
+    /// Adds what the checks of a run without a failure could not decide. `activity` must have their results.
+    pub(in crate::run) fn add_undecided_checks(&self, activity: &mut Activity) {
+        // Any other outcome shows what its run's questions are about.
+        if activity.outcomes.is_empty() {
+            for OpenQuestion { host, subject, .. } in OpenQuestion::among(&activity.stand_ins) {
+                activity.outcomes.push(Outcome::of_check(&host, &subject, Change::InQuestion));
+            }
+        }
+        // Its receipts then judge the late write, and the verdict says if they lack a witness.
+        if activity.witnesses.has_claim(DefaultRule::NoStaleEffect.name()) {
+            return;
+        }
+        for remark in &activity.remarks {
+            if let Remark::UnjudgedTakeover { worker, reason } = remark
+                && matches!(
+                    reason,
+                    NotJudged::UnseenWrite | NotJudged::LocalWrite | NotJudged::SharedChange
+                )
+            {
+                let stalled = self.takeover.as_ref().and_then(Takeover::stalled_request);
+                let subject =
+                    self.execution.world.secrets().mask(stalled.unwrap_or_default()).into_owned();
+                activity.outcomes.push(Outcome::of_check(worker, &subject, Change::NotJudged));
+            }
+        }
+    }
+}

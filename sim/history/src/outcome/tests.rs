@@ -1,0 +1,238 @@
+//! Outcomes of literal histories.
+
+use std::sync::Arc;
+
+use fastrand::Rng;
+
+use super::{Comparer, Difference, Found};
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::state::{Content, Record, State};
+use crate::testing::{Link, run};
+
+fn tables(text: &str) -> History {
+    run(&text.split("; ").collect::<Vec<_>>(), |_| {})
+}
+
+fn baseline(runs: [History; 2]) -> Baseline {
+    Baseline::learn(runs.map(Arc::new).into())
+}
+
+fn compare(own: &History, baseline: &Baseline) -> Found {
+    Comparer::new(baseline, &|_, _| true).compare(own, &baseline.runs[0])
+}
+
+fn words(differences: impl IntoIterator<Item = Difference>) -> String {
+    let lines = differences.into_iter().map(|one| {
+        let values = [&one.value, &one.usual].into_iter().flatten().map(|word| format!(" {word}"));
+        format!("{} {:?} {:?}{}", one.place(), one.change, one.times, values.collect::<String>())
+    });
+    lines.collect::<Vec<_>>().join("; ").replace(" Once", "")
+}
+
+/// The differences of `own` from the first of two fault-free runs.
+fn outcome(own: &str, usual: [&str; 2]) -> String {
+    words(compare(&tables(own), &baseline(usual.map(tables))).differences())
+}
+
+#[test]
+fn each_difference_of_a_table_is_one_line_without_ids() {
+    const USUAL: &str = "orders: id state total note, 1 shipped 30 NULL, 2 shipped 45 gift";
+    for (rows, expected) in [
+        ("1 shipped 30 NULL, 2 shipped 45 gift", ""),
+        ("4 shipped 45 gift, 7 shipped 30 NULL", ""),
+        ("1 cancelled 30 NULL, 2 shipped 45 gift", "orders.state Replaced cancelled shipped"),
+        ("1 held 30 NULL, 2 held 45 gift", "orders.state Replaced Several held shipped"),
+        ("1 shipped 60 NULL, 2 shipped 45 NULL", "orders.note Unset; orders.total Higher"),
+        ("1 shipped 0 late, 2 shipped 45 gift", "orders.note Set late; orders.total Lower"),
+        ("2 shipped 45 gift", "orders Missing"),
+        ("1 shipped 30 NULL, 2 shipped 45 gift, 3 shipped 30 NULL", "orders Duplicate"),
+        ("1 shipped 30 NULL, 2 shipped 45 gift, 3 shipped 5 NULL", "orders Extra"),
+        ("1 shipped 30 NULL, 2 shipped 45 gift, 3 failed 30 NULL", "orders.state Extra failed"),
+    ] {
+        assert_eq!(outcome(&format!("orders: id state total note, {rows}"), [USUAL; 2]), expected);
+    }
+    assert_eq!(outcome("dead: id job, 1 mail", ["dead: id job"; 2]), "dead New");
+}
+
+#[test]
+fn only_what_fault_free_runs_show_to_vary_is_left_out() {
+    let usual = ["mails: id code state, 1 a-17 sent", "mails: id code state, 1 a-52 sent"];
+    assert_eq!(outcome("mails: id code state, 1 a-9 sent", usual), "");
+    assert_eq!(outcome("mails: id code state, 1 NULL sent", usual), "mails.code Unset");
+    assert_eq!(outcome("mails: id code state, 1 none sent", usual), "mails.code Replaced none");
+
+    // The clients race for the seats.
+    let usual = ["seats: user seat, ann 1, bob 2", "seats: user seat, ann 2, bob 1"];
+    assert_eq!(outcome("seats: user seat, ann 2, bob 1", usual), "");
+    assert_eq!(outcome("seats: user seat, ann 2", usual), "seats Missing");
+
+    let usual = ["beats: id state, 1 alive", "beats: id state, 1 alive, 2 alive"];
+    assert_eq!(outcome("beats: id state, 1 alive, 2 alive, 3 alive", usual), "");
+    assert_eq!(outcome("beats: id state, 1 alive, 2 lost", usual), "beats.state Extra lost");
+}
+
+#[test]
+fn the_rows_of_a_timer_hide_no_other_row_of_their_table() {
+    let with = |rows: &str| format!("events: kind count{rows}");
+    let short = with(", billed 0");
+    let often = [with(", billed 0, beat 1"), with(", billed 0, beat 1, beat 2")];
+    let rarely = baseline([tables(&short), tables(&short)]);
+    let comparer = Comparer::new(&rarely, &|_, _| true);
+    let drift = comparer.compare(&tables(&often[0]), &rarely.runs[0]);
+    for (rows, expected) in [
+        (", billed 0, beat 1, beat 2, beat 3", ""),
+        (", beat 1, beat 2, beat 3", "events Missing"),
+        (", billed 0, billed 0, beat 1", "events Duplicate"),
+    ] {
+        assert_eq!(outcome(&with(rows), [&often[0], &often[1]]), expected);
+        let found = comparer.compare_beside(&tables(&with(rows)), &rarely.runs[0], &drift);
+        assert_eq!(words(found.differences()), expected);
+    }
+}
+
+#[test]
+fn a_gap_among_the_ids_excuses_only_a_number_that_follows_it() {
+    let with = |id: u8, stock: u8, last: &str| {
+        let mut history = tables(&format!("orders: id, 1, {id}; stock: count, {stock}"));
+        history.state = with_keys(vec![key("last", last)]).state;
+        history
+    };
+    let usual = baseline([(); 2].map(|()| with(2, 2, "2")));
+    for (stock, last, expected) in
+        [(2, "3", ""), (3, "3", "stock.count Higher"), (2, "1", "last.value Lower")]
+    {
+        assert_eq!(words(compare(&with(3, stock, last), &usual).differences()), expected);
+    }
+}
+
+#[test]
+fn a_declared_state_covers_its_row_and_missing_work_but_nothing_else() {
+    let usual = "orders: id state tries, 1 paid 1; parcels: id, 1; stock: count, 9";
+    for (own, expected) in [
+        ("orders: id state tries, 1 declined 3; parcels: id; stock: count, 9", ""),
+        ("orders: id state tries, 1 declined 3; parcels: id; stock: count, 8", "stock.count Lower"),
+        (
+            "orders: id state tries, 1 failed 1; parcels: id; stock: count, 9",
+            "orders.state Replaced failed paid; parcels Missing",
+        ),
+    ] {
+        assert_eq!(outcome(own, [usual; 2]), expected);
+    }
+}
+
+#[test]
+fn a_value_beside_the_name_of_a_credential_is_not_kept() {
+    let usual = "settings: name value, smtp_password letmein";
+    assert_eq!(
+        outcome("settings: name value, smtp_password opensesame", [usual; 2]),
+        "settings.value Replaced"
+    );
+}
+
+#[test]
+fn effects_are_compared_like_rows() {
+    const CHARGE: &str = r#"POST /charges {"amount":5}"#;
+    let with = |calls: &'static [&str]| {
+        run(&[], |script| {
+            for call in calls {
+                script.call("web", call, Link::Works);
+            }
+        })
+    };
+    let usual = baseline([with(&[CHARGE]), with(&[CHARGE])]);
+    for (calls, expected) in [
+        (&[CHARGE][..], ""),
+        (&[], "POST /charges Missing"),
+        (&[CHARGE, CHARGE], "POST /charges Duplicate"),
+        (&[r#"POST /charges {"amount":7}"#], "POST /charges.amount Higher"),
+        (&[CHARGE, r#"POST /apologies {"to":"ann"}"#], "POST /apologies New"),
+    ] {
+        assert_eq!(words(compare(&with(calls), &usual).differences()), expected);
+    }
+}
+
+fn with_keys(records: Vec<Record>) -> History {
+    let mut history = run(&[], |_| {});
+    history.state = Some(State::new(records, 1_767_225_600, &[]));
+    history
+}
+
+fn key(name: &str, value: &str) -> Record {
+    Record::of_key(&"db".into(), name, &Content::String(value.to_owned().into()))
+}
+
+#[test]
+fn a_key_that_expires_counts_if_it_outlasts_the_run() {
+    for (ttl_ms, expected) in [(60_000, ""), (86_400_000, "usage:*.value Higher")] {
+        let with = |count| with_keys(vec![key("usage:7", count).expiring(ttl_ms)]);
+        let usual = baseline([with("1"), with("1")]);
+        let found = compare(&with("2"), &usual);
+        assert_eq!(words(found.differences()), expected);
+        let expired = compare(&with_keys(Vec::new()), &usual);
+        assert_eq!(words(found.after(Some(&expired))), expected);
+    }
+}
+
+#[test]
+fn a_queue_shows_only_the_keys_that_no_fault_free_run_has() {
+    let with = |keys: &[(&str, &str)]| {
+        with_keys(keys.iter().map(|(name, value)| key(name, value)).collect())
+    };
+    let usual = baseline([(); 2].map(|()| with(&[("rq:job:1", "1")])));
+    let own = with(&[("rq:job:1", "2"), ("rq:failed:default", "1")]);
+    assert_eq!(words(compare(&own, &usual).differences()), "rq:failed:default New");
+}
+
+#[test]
+fn the_look_ahead_decides_about_the_collections_that_differed_before_it() {
+    let state = |order: &str, mails: &str, sessions: &str| {
+        tables(&format!("orders: state, {order}; mails: kind, {mails}; sessions: user{sessions}"))
+    };
+    let usual = baseline([(); 2].map(|()| state("paid", "receipt", ", ann")));
+    let early = compare(&state("pending", "receipt, receipt", ", ann"), &usual);
+    for (order, mails, expected) in [
+        ("paid", "receipt", ""),
+        ("void", "receipt", "orders.state Replaced void paid"),
+        ("paid", "receipt, digest", ""),
+        ("paid", "receipt, receipt, receipt", "mails Duplicate Growing"),
+    ] {
+        // A nightly job has removed the session.
+        let late = compare(&state(order, mails, ""), &usual);
+        assert_eq!(words(early.after(Some(&late))), expected);
+    }
+}
+
+#[test]
+fn many_rows_that_differ_are_paired_by_their_keys() {
+    let with = |total: u8| {
+        let rows = (0..3_000).map(|id| format!(", {id} item-{id} {total}"));
+        tables(&format!("items: id name total{}", rows.collect::<String>()))
+    };
+    let found = compare(&with(2), &baseline([with(1), with(1)]));
+    assert_eq!(words(found.differences()), "items.total Higher Several");
+}
+
+/// Each is a word that some guess could take for bookkeeping, for a failure or for a log.
+const NAMES: [&str; 10] = [
+    "attempts", "version", "audit", "log", "sessions", "error", "failed", "lock", "cache", "total",
+];
+
+#[test]
+fn no_name_of_a_table_column_or_value_hides_a_difference_in_any_store() {
+    for seed in 0..200 {
+        let mut random = Rng::with_seed(seed);
+        let [collection, field, usual, own] = [(); 4].map(|()| random.choice(NAMES).unwrap());
+        let [usual, own] = if random.bool() || usual == own { ["1", "2"] } else { [usual, own] };
+        let as_row = |value: &str| tables(&format!("{collection}: id {field}, 1 {value}"));
+        let as_key = |value: &str| {
+            let content = Content::Hash(vec![[field.into(), value.to_owned().into()]]);
+            with_keys(vec![Record::of_key(&"db".into(), collection, &content)])
+        };
+        let [of_row, of_key] = [&as_row as &dyn Fn(&str) -> History, &as_key].map(|with| {
+            words(compare(&with(own), &baseline([with(usual), with(usual)])).differences())
+        });
+        assert!(of_row.starts_with(&format!("{collection}.{field} ")), "{seed}: {of_row}");
+        assert_eq!(of_row, of_key, "{seed}");
+    }
+}
