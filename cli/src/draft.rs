@@ -66,7 +66,6 @@ impl Draft {
             }
             results.classes.push(class);
         }
-        results.save_questions(&plan_directory, None, &reports::replay_command);
         let reviewed = reports::review_outcomes(&mut results, &plan_directory);
         let json = |results: &Results| match part.clone() {
             Some((identity, shard)) => {

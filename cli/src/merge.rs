@@ -87,7 +87,6 @@ pub fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         class.file = file.map(|file| file.to_string_lossy().into_owned().into());
         results.classes.push(class);
     }
-    results.save_questions(&plan_directory, None, &reports::replay_command);
     saves.push(reports::review_outcomes(&mut results, &plan_directory));
     let verdict = arguments.reports.write(&mut results, &Results::to_json);
     verdict.and_then(|verdict| output::all_written(saves).map(|()| verdict))

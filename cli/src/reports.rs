@@ -18,8 +18,7 @@ use crate::{Problem, Verdict, output, picture, say};
 
 #[derive(clap::Args, Clone)]
 pub(crate) struct Reports {
-    /// Exit with 0 only if every core fault of the chosen sites was tried, no question is open, and no
-    /// blind spot withholds HOLDS.
+    /// Exit with 0 only if every core fault of the chosen sites was tried.
     #[arg(long)]
     pub(crate) strict: bool,
     /// Write a self-contained HTML report with the timelines of the failures.

@@ -14,9 +14,7 @@ BREAKDOWNS = {"panic", "hang", "stuck", "out-of-steps", "out-of-memory"}
 RANKS = {
     Result.FOUND: 4,
     Result.PASSED: 4,
-    Result.ASKED: 3,
     Result.UNDECIDED: 3,
-    Result.NEEDLESS_QUESTION: 3,
     Result.NOT_CHECKED: 2,
     Result.MISSED: 1,
     Result.WRONG_CAUSE: 1,
@@ -47,12 +45,13 @@ class Observation:
 
     digest: str = ""
     failures: list[Failure] = field(default_factory=list)
-    rules_in_question: list[str] = field(default_factory=list)
     # The ids of the outcomes that need review.
     outcomes: list[str] = field(default_factory=list)
+    # Those of them that only say what was not checked are listed here instead.
+    gaps: list[str] = field(default_factory=list)
     # Whether holdover has withheld its pass for lack of evidence.
     is_incomplete: bool = False
-    # The report, with its questions and notes. It is only for readers.
+    # The report, with its outcomes and notes. It is only for readers.
     text: list[str] = field(default_factory=list)
     cpu_s: float | None = None
     error: str | None = None
@@ -80,13 +79,9 @@ def grade(case: Case, observation: Observation) -> Result:
     if case.is_correct:
         if observation.failures:
             return Result.FALSE_ALARM
-        if observation.rules_in_question:
-            return Result.NEEDLESS_QUESTION
         return Result.NOT_CHECKED if observation.is_incomplete else Result.PASSED
     if first_find(case, observation):
         return Result.FOUND
-    if any(rule in case.rules for rule in observation.rules_in_question):
-        return Result.ASKED
     if observation.failures:
         return Result.WRONG_CAUSE
     if observation.outcomes:

@@ -12,13 +12,11 @@ ROOT = HERE.parent.parent
 
 class Result(StrEnum):
     FOUND = "found"
-    ASKED = "asked"
     UNDECIDED = "undecided"
     NOT_CHECKED = "not-checked"
     WRONG_CAUSE = "wrong-cause"
     MISSED = "missed"
     PASSED = "passed"
-    NEEDLESS_QUESTION = "needless-question"
     FALSE_ALARM = "false-alarm"
     ERROR = "error"
 

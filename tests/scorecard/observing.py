@@ -21,8 +21,7 @@ REPLICAS = [("worker-1", "worker-2"), ("worker-2", "worker-1")]
 
 # `run` has no JSON output. Its saved plan has the finding, and these status lines have the rest.
 VERDICT = re.compile(r"^(HOLDS|PARTIAL|UNDECIDED|FAILS) ", re.MULTILINE)
-OUTCOME = re.compile(r"^REVIEW (\w+): ", re.MULTILINE)
-IN_QUESTION = re.compile(r"^rule (\S+): has an open question", re.MULTILINE)
+OUTCOME = re.compile(r"^REVIEW (\w+): .*\n(  Not checked: )?", re.MULTILINE)
 DIVERGES = re.compile(r"^FAILS \S+: the run is nondeterministic", re.MULTILINE)
 NOT_INJECTED = re.compile(r"^NOT INJECTED: .*", re.MULTILINE)
 NO_RIVAL = "the workload has no other request or job with that number"
@@ -79,14 +78,13 @@ def decode_run(output: str, saved_plan: str | None) -> Observation:
     expected = tomllib.loads(saved_plan)["expected"]
     # An empty line separates the programs' output from the report.
     report = f"\n{output}".partition("\n\n")[2].splitlines()
-    in_question = IN_QUESTION.findall(output)
-    outcomes = OUTCOME.findall(output)
-    is_unjudged = verdict[1] == "UNDECIDED" and not outcomes
+    reviews = OUTCOME.findall(output)
+    outcomes = [name for name, gap in reviews if not gap]
     observation = Observation(
         digest=expected["digest"],
-        rules_in_question=in_question,
         outcomes=outcomes,
-        is_incomplete=is_unjudged or (verdict[1] == "PARTIAL" and not in_question),
+        gaps=[name for name, gap in reviews if gap],
+        is_incomplete=verdict[1] == "PARTIAL" or (verdict[1] == "UNDECIDED" and not outcomes),
         # The instructions name the binary, which differs between two builds.
         text=[line for line in report if not line.startswith("replay with: ")],
     )
@@ -149,11 +147,16 @@ def run_exact_faults(case: Case, project: Project) -> Observation:
         observations.append(observation)
     if not observations:
         raise refusals[0]
-    return max(observations, key=lambda one: (len(one.rules_in_question), len(one.outcomes)))
+    return max(observations, key=lambda one: len(one.outcomes))
 
 
 def fault_kinds(saved_plan: str) -> list[str]:
     return list(tomllib.loads(saved_plan)["expected"]["fault_kinds"])
+
+
+def is_gap(outcome: dict[str, Any]) -> bool:
+    change = outcome["differences"][0]["change"]
+    return isinstance(change, dict) and "unchecked" in change
 
 
 def decode_sweep(report: dict[str, Any], cpu_s: float) -> Observation:
@@ -173,16 +176,16 @@ def decode_sweep(report: dict[str, Any], cpu_s: float) -> Observation:
     # A limit on the runs also makes a sweep partial, which says nothing about its checks.
     core = report["core_faults"]
     has_blind_spot = report["verdict"] == "partial" and core["tried"] == core["total"]
-    questions = [f"{question['question']} {question['faults']}" for question in report["questions"]]
     outcomes = report["outcomes"]["open"]
+    gaps = [outcome["id"] for outcome in outcomes if is_gap(outcome)]
     lacks_evidence = report["shortfall"] is not None and report["verdict"] != "undecided"
     return Observation(
         digest=report["digest"],
         failures=failures,
-        rules_in_question=[question["rule"] for question in report["questions"]],
-        outcomes=[outcome["id"] for outcome in outcomes],
-        is_incomplete=lacks_evidence or (has_blind_spot and not questions),
-        text=[*questions, *map(json.dumps, outcomes), *report["warnings"], *report["caveats"]],
+        outcomes=[outcome["id"] for outcome in outcomes if not is_gap(outcome)],
+        gaps=gaps,
+        is_incomplete=lacks_evidence or has_blind_spot or bool(gaps),
+        text=[*map(json.dumps, outcomes), *report["warnings"], *report["caveats"]],
         cpu_s=cpu_s,
     )
 

@@ -16,7 +16,6 @@ RECORDS_HEADER = (
 
 BUG_TOTALS = {
     Result.FOUND: "found",
-    Result.ASKED: "only asked about",
     Result.UNDECIDED: "with only an outcome",
     Result.NOT_CHECKED: "not checked",
     Result.MISSED: "missed",
@@ -26,7 +25,6 @@ CORRECT_TOTALS = {
     Result.PASSED: "passed",
     Result.NOT_CHECKED: "not checked",
     Result.FALSE_ALARM: "with a false alarm",
-    Result.NEEDLESS_QUESTION: "with a needless question",
 }
 
 
@@ -60,8 +58,8 @@ class Score:
                 line += f" at {failure.site}"
             if failure.run:
                 line += f" in run {failure.run}; {self.observation.cpu_s} CPU s"
-        elif self.observation.outcomes:
-            line += f"  to review: {' '.join(self.observation.outcomes)}"
+        elif to_review := self.observation.outcomes + self.observation.gaps:
+            line += f"  to review: {' '.join(to_review)}"
         return line
 
 
@@ -90,7 +88,7 @@ def costs(scores: list[Score]) -> list[str]:
 
 def burden(correct: list[Score]) -> list[str]:
     """A correct system may rightly have outcomes, but each costs its user a decision."""
-    counts = [len(score.observation.outcomes) for score in correct]
+    counts = [len(score.observation.outcomes + score.observation.gaps) for score in correct]
     if not any(counts):
         return []
     systems = sum(count > 0 for count in counts)

@@ -42,8 +42,7 @@ class Grading(unittest.TestCase):
         for observation, of_bug, of_correct in [
             (Observation(), "missed", "passed"),
             (Observation(failures=[FIND]), "found", "false-alarm"),
-            (Observation(rules_in_question=["effect-once"]), "asked", "needless-question"),
-            (Observation(rules_in_question=["same-data"]), "missed", "needless-question"),
+            (Observation(outcomes=["3fa91c"]), "undecided", "passed"),
             (Observation(is_incomplete=True), "not-checked", "not-checked"),
             (Observation(error="timed out"), "error", "error"),
             (Observation(failures=[FIND, Failure("hang", "")]), "error", "error"),
@@ -66,8 +65,8 @@ class Grading(unittest.TestCase):
 
     def test_results_are_ordered(self) -> None:
         for order in [
-            "found asked not-checked missed error",
-            "passed needless-question not-checked false-alarm error",
+            "found undecided not-checked missed error",
+            "passed not-checked false-alarm error",
         ]:
             results = [Result(word) for word in order.split()]
             for index, better in enumerate(results):
@@ -89,8 +88,7 @@ class Decoding(unittest.TestCase):
             ("HOLDS a: 1 run", "none", "missed"),
             ("UNDECIDED a: not checked", "none", "not-checked"),
             ("REVIEW 3fa91c: the outcome of 1 run\nUNDECIDED a: 1 outcome", "none", "undecided"),
-            ("rule effect-once: has an open question\nPARTIAL a: 1 run", "none", "asked"),
-            ("rule same-data: has an open question\nPARTIAL a: 1 run", "none", "missed"),
+            ("REVIEW 3fa91c: 1 run\n  Not checked: a run\nUNDECIDED a: 1", "none", "not-checked"),
             ("FAILS a: effect-once is broken", "effect-once", "found"),
         ]:
             observation = decode_run(output, plan(finding))
@@ -116,9 +114,10 @@ class Decoding(unittest.TestCase):
 
     def test_a_sweep_that_only_ran_out_of_runs_has_missed_its_bug(self) -> None:
         def result(verdict: str, tried: int, shortfall: str | None = None) -> Result:
-            lists = ["divergences", "failures", "questions", "warnings", "caveats"]
+            lists = ["divergences", "failures", "warnings", "caveats"]
             report: dict[str, object] = {key: [] for key in lists}
             report.update(digest="ab", verdict=verdict, shortfall=shortfall)
+            report["outcomes"] = {"open": []}
             report["core_faults"] = {"tried": tried, "total": 9}
             return grade(BUG, decode_sweep(report, 1.0))
 

@@ -96,7 +96,7 @@ pub(super) struct Host {
     /// For a stand-in or a database: `false` turns off the rule `same-data` for its objects or rows. With `true`, even
     /// a number that may be a version must not differ.
     pub(super) same_data: Option<bool>,
-    /// For a database: `false` turns off the rule `effect-recorded` for its rows. With `true`, its questions are failures.
+    /// For a database: `false` turns off the rule `effect-recorded` for its rows. With `true`, its doubtful differences are failures.
     pub(super) effect_recorded: Option<bool>,
     /// For a server or a stand-in that your workers write to: a replaced worker may change nothing here.
     #[serde(default)]

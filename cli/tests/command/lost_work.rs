@@ -1,4 +1,4 @@
-//! `work-finishes`, the references of a test that has failed, and questions.
+//! `work-finishes`, and the references of a test that has failed.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
@@ -8,7 +8,7 @@ use std::path::Path;
 use tempfile::TempDir;
 
 use super::light_http::write_script;
-use super::{folder, holdover, json, text};
+use super::{folder, holdover, text};
 
 /// The second order's charge is rejected.
 const REJECTED: &str = "reject a request shop -> pay with HTTP 503 at POST /charges (occurrence 2)";
@@ -39,6 +39,14 @@ fn shop(mode: &str, workload: &str, tables: &str) -> TempDir {
 #[track_caller]
 pub(super) fn assert_run(folder: &Path, fault: &str, code: i32, parts: &[&str]) {
     assert_output(folder, &["run", "--fault", fault], code, parts);
+}
+
+/// The report of a run with one fault, whose outcome nobody has accepted.
+#[track_caller]
+pub(super) fn assert_undecided(folder: &Path, fault: &str, part: &str) {
+    let output = super::holdover_with(folder, &["run", "--fault", fault], &[]);
+    let report = text(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(report.contains("UNDECIDED") && report.contains(part), "no {part:?} in {report}");
 }
 
 /// Returns the output on one line.
@@ -120,33 +128,4 @@ fn same_result_judges_the_requests_that_a_failed_test_has_sent() {
     fs::write(&file, format!("settle-timeout = '20s'\n{}", fs::read_to_string(&file).unwrap()))
         .unwrap();
     assert_run(forgetful.path(), REJECTED, 1, &["- ann placed"]);
-}
-
-#[test]
-fn each_answer_to_a_question_settles_it() {
-    require_python!();
-    let folder = folder();
-    let file = "name = 'cars'
-        [hosts.api]
-        service = 'http'
-        [clients.job]
-        command = ['python3', '-S', 'job.py']\n";
-    let job = "from shop import call
-while not call('api', 'POST', '/v1/messages', {'model': 'Corolla'}):
-    pass";
-    let library = include_str!("lost_work/shop.py").split("match sys.argv").next().unwrap();
-    write_script(folder.path(), "shop.py", library);
-    fs::write(folder.path().join("job.py"), job).unwrap();
-    let sweep = |answer: &str, flags: &[&str]| {
-        fs::write(folder.path().join("holdover.toml"), [file, answer].concat()).unwrap();
-        holdover(folder.path(), &[&["sweep", "--seeds", "0..6", "--no-shrink"], flags].concat())
-    };
-    let asked = sweep("", &[]);
-    assert!(asked.status.success() && text(&asked.stdout).contains("but with 1 open question"));
-    let question = &json(&sweep("", &["--json"]))["questions"][0];
-    assert_eq!(question["request"], "POST /v1/messages");
-    let yes = sweep(question["if_yes"].as_str().unwrap(), &["--json"]);
-    assert!(yes.status.success() && json(&yes)["questions"][0].is_null());
-    let no = sweep(question["if_no"].as_str().unwrap(), &[]);
-    assert!(text(&no.stdout).contains("FAILS cars: effect-once"));
 }

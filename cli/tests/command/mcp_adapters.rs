@@ -165,7 +165,8 @@ fn after_two_losses(mode: &str, lines: &str) -> String {
     let setup = "[[clients.agent.mcp.setup]]\ntool = 'create_charge'\narguments = { order = '' }\n";
     fs::write(&path, fs::read_to_string(&path).unwrap() + setup + lines).unwrap();
     let lost_mail = LOST_REQUEST.replace("charges", "mails");
-    let run = holdover(folder.path(), &["run", "--fault", LOST_REQUEST, "--fault", &lost_mail]);
+    let arguments = ["run", "--fault", LOST_REQUEST, "--fault", &lost_mail];
+    let run = super::holdover_with(folder.path(), &arguments, &[]);
     let report = text(&run.stderr) + &text(&run.stdout);
     report.lines().map(str::trim).collect::<Vec<_>>().join("\n")
 }
@@ -179,16 +180,14 @@ fn a_failed_call_hides_no_lost_write_of_another() {
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
-fn each_answer_settles_the_question_about_a_fallback() {
+fn each_setting_settles_the_doubt_about_a_fallback() {
     let yes = "[[known]]\nrule = \"done-once\"\nsite = \"POST /mails to api-pay-example\"\nreason = \"It is intended.\"";
     let no = "[[hosts.api-pay-example.routes]]\nrequest = \"POST /mails\"\neffect = true";
     let report = after_two_losses("mails-or-texts", "");
-    for part in ["QUESTION Does another request take the place", yes, no] {
-        assert_has(&report, part);
-    }
+    assert_has(&report, "right only if another request takes its place");
     let report = after_two_losses("mails-or-texts", yes);
     assert_has(&report, "It is intended.");
-    assert!(!report.contains("QUESTION") && !report.contains("FAILS"), "{report}");
+    assert!(!report.contains("REVIEW") && !report.contains("FAILS"), "{report}");
     assert_has(&after_two_losses("mails-or-texts", no), "FAILS mcp-adapter: done-once");
     assert_has(&after_two_losses("mails-or-not", yes), "FAILS mcp-adapter: done-once");
 }

@@ -85,7 +85,8 @@ fn assert_sweep(folder: &Path, code: i32, parts: &[&str]) {
     for part in parts {
         assert!(joined.contains(part), "no {part:?} in {report}");
     }
-    assert!(!joined.contains("not judged") && !joined.contains("QUESTION"), "{report}");
+    assert!(!joined.contains("not judged"), "{report}");
+    assert!(!folder.join("seeds/outcomes").exists(), "it has an outcome: {report}");
 }
 
 #[test]

@@ -466,10 +466,14 @@ fn shard_results_merge_to_the_same_report() {
         assert_eq!(output.status.code(), Some(code), "{name}: {}", text(&output.stderr));
         let new = json_of(&output);
         // The other keys have wording or file names, which may change.
-        for key in ["holds", "runs", "events", "core_faults", "rules", "corpus", "saved_plans"] {
+        for key in ["holds", "runs", "events", "core_faults", "corpus", "saved_plans"] {
             assert_keeps(&new[key], &old[key], key);
         }
-        for key in ["known", "horizon", "tolerated_client_failures", "verdict"] {
+        // A question is now an outcome, which this merge accepts.
+        if name.ends_with("question") {
+            old.as_object_mut().unwrap().retain(|key, _| key != "rules" && key != "verdict");
+        }
+        for key in ["rules", "known", "horizon", "tolerated_client_failures", "verdict"] {
             old.get(key).inspect(|old| assert_keeps(&new[key], old, key));
         }
         let failures = |report: &Value| -> Vec<Value> {
@@ -478,15 +482,30 @@ fn shard_results_merge_to_the_same_report() {
             report["failures"].as_array().unwrap().iter().map(facts).collect()
         };
         assert_eq!(failures(&new), failures(&old));
-        for path in
-            ["/failures/0/test", "/failures/0/harm", "/left_out/0/name", "/questions/0/site"]
-        {
+        for path in ["/failures/0/test", "/failures/0/harm", "/left_out/0/name"] {
             old.pointer(path).inspect(|old| assert_eq!(new.pointer(path), Some(*old), "{path}"));
         }
         if let Some(finding) = finding {
             let file = folder.path().join(new["failures"][0]["saved"].as_str().unwrap());
             assert_eq!(SavedPlan::load(&file).unwrap().expected.finding, finding);
         }
+    }
+}
+
+#[test]
+fn the_question_of_a_shard_becomes_an_outcome_with_its_evidence_and_plan() {
+    for (release, has_plan) in [("25949c7b", false), ("46d47f6c", true)] {
+        let (folder, name) = (folder(), format!("{release}/shards/question"));
+        let shards = sample(&name);
+        let arguments = ["merge", "--json", shards.to_str().unwrap()];
+        let new = json_of(&super::holdover_with(folder.path(), &arguments, &[]));
+        let old: Value = read(sample(&format!("{name}.json"))).parse().unwrap();
+        let (outcome, question) = (&new["outcomes"]["open"][0], &old["questions"][0]);
+        assert_eq!(new["verdict"], "undecided");
+        assert_eq!(outcome["differences"][0]["data"], question["request"]);
+        let evidence = question["evidence"].as_str().unwrap();
+        assert_eq!(outcome["evidence"], json!(Vec::from_iter(evidence.lines())));
+        assert_eq!(outcome["replay"].is_string(), has_plan);
     }
 }
 

@@ -164,27 +164,19 @@ fn assert_prints(folder: &Path, command: &str, code: i32, keys: &str) -> Value {
 }
 
 const SWEEP_KEYS: &str = "
-    verdict holds rules.status rules.judged_runs failures questions warnings caveats shortfall
+    verdict holds rules.status rules.judged_runs failures outcomes warnings caveats shortfall
     undecoded left_out horizon saved_plans other_systems
     core_faults.sites core_faults.total core_faults.tried core_faults.equivalent core_faults.packed
     core_faults.quick.sites core_faults.quick.total core_faults.quick.tried
     core_faults.depths.effects.sites core_faults.depths.effects.total
     core_faults.depths.effects.tried";
 
-const QUESTION_KEYS: &str = "
-    questions.question questions.rule questions.host questions.request questions.site
-    questions.faults questions.evidence questions.if_yes questions.if_no";
-
 #[test]
-fn json_keys_of_a_shard_and_its_question_are_printed() {
+fn json_keys_of_a_shard_are_printed() {
     require_python!();
     let folder = copy_of("46d47f6c/question");
-    let keys = format!(
-        "{SWEEP_KEYS} {QUESTION_KEYS} questions.plan_faults questions.saved questions.replay
-         shard shard_format shard_data shard_sha256"
-    );
+    let keys = format!("{SWEEP_KEYS} shard shard_format shard_data shard_sha256");
     assert_prints(folder.path(), "sweep --seeds 2 --shard 1/1 --save plans", 0, &keys);
-    assert_prints(folder.path(), "replay seeds/asked.toml", 0, QUESTION_KEYS);
 }
 
 #[test]
@@ -194,10 +186,6 @@ fn json_keys_of_merges_are_printed() {
     assert_eq!(assert_prints(folder.path(), "merge failing", 1, &keys)["verdict"], "fails");
     assert_eq!(assert_prints(folder.path(), "merge passing --strict", 1, "")["verdict"], "partial");
     assert_prints(folder.path(), "merge passing/shard-1-of-2.json", 1, "shard_problems");
-
-    fs::create_dir(folder.path().join("blocked")).unwrap();
-    fs::write(folder.path().join("blocked/questions"), "").unwrap();
-    assert_prints(folder.path(), "merge question --save blocked", 0, "questions.save_error");
 
     let keys = "failures.test left_out.host left_out.name left_out.reason";
     assert_prints(copy_of("99666de3/shards").path(), "merge each", 1, keys);

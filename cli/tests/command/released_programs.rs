@@ -370,10 +370,12 @@ fn a_plan_keeps_its_check_of_ids() {
 }
 
 #[test]
-fn the_plan_of_a_question_asks_it_again() {
+fn the_plan_of_a_question_has_an_outcome() {
     require_python!();
-    let report = assert_replays("46d47f6c/question", "asked", None);
-    assert_eq!(report["questions"][0]["site"], "POST /search to api");
+    let folder = copy_of("46d47f6c/question");
+    let arguments = ["replay", "seeds/asked.toml", "--json"];
+    let report = json_of(&super::holdover_with(folder.path(), &arguments, &[]));
+    assert_eq!(report["outcomes"][0]["differences"][0]["data"], "POST /search");
 }
 
 /// The client checks each variable and the condition of a route.

@@ -8,7 +8,7 @@ use holdover_harness::trace::{Fate, Trace};
 use tempfile::TempDir;
 
 use super::light_http::write_script;
-use super::lost_work::{assert_output, assert_run};
+use super::lost_work::{assert_output, assert_run, assert_undecided};
 use super::{folder, holdover, json};
 
 const NO_LIMITS: &str = "reject a request bank -> outside with HTTP 503 at GET /limits";
@@ -107,10 +107,14 @@ fn two_failed_requests_are_judged_together() {
 }
 
 #[test]
-fn a_new_state_is_a_question_until_it_is_declared() {
+fn a_new_state_is_an_outcome_until_it_is_declared() {
     require_python!();
     let line = "failed-states = { \"cards.state\" = [\"declined\"] }";
-    assert_run(bank("order", "prints", ["", ""]).path(), NO_PRINT, 0, &["QUESTION", line]);
+    assert_undecided(
+        bank("order", "prints", ["", ""]).path(),
+        NO_PRINT,
+        "`declined`, not `printed`",
+    );
     assert_run(bank("order", "prints", [line, ""]).path(), NO_PRINT, 0, &["HOLDS"]);
 }
 

@@ -134,12 +134,7 @@ fn neither_a_log_line_nor_a_new_file_hides_what_a_crash_has_lost() {
     require_python!();
     let kill = "kill shop, restart after 1s at 1.2s";
     assert_run(shop("ships logs", "").path(), kill, 1, &["FAILS shop: work-finishes"]);
-    assert_run(
-        shop("forgets", "").path(),
-        kill,
-        0,
-        &["QUESTION May `orders` on shop differ", "missing"],
-    );
+    super::lost_work::assert_undecided(shop("forgets", "").path(), kill, "shop orders row missing");
 }
 
 #[test]

@@ -38,7 +38,10 @@ fn report(script: &str, request: &str) -> String {
 
 #[track_caller]
 fn assert_holds(report: &str) {
-    assert!(report.contains("rule effect-once: holds") && !report.contains("QUESTION"), "{report}");
+    assert!(
+        report.contains("rule effect-once: holds") && !report.contains("right only if"),
+        "{report}"
+    );
 }
 
 #[test]
@@ -161,7 +164,7 @@ fn output_of(file: &str, script: &str, arguments: &[&str]) -> String {
     let folder = folder();
     fs::write(folder.path().join("holdover.toml"), file).unwrap();
     write_script(folder.path(), "app.py", &[PRELUDE, script].concat());
-    let output = holdover(folder.path(), arguments);
+    let output = super::holdover_with(folder.path(), arguments, &[]);
     text(&output.stderr) + &text(&output.stdout)
 }
 
@@ -189,7 +192,7 @@ fn the_buyer_pays_once_if_only_one_of_two_sessions_arrives() {
 }
 
 #[test]
-fn a_paid_session_that_should_have_expired_is_a_question() {
+fn a_paid_session_that_should_have_expired_is_an_outcome() {
     require_python!();
     let file = "name = 'shop'
         hosts.stripe.service = 'stripe'
@@ -205,12 +208,12 @@ except OSError:
 post("checkout/sessions", form, "c")
 time.sleep(20)
 "#;
-    for (delay, is_asked) in [("15s", true), ("1ms", false)] {
+    for (delay, has_outcome) in [("15s", true), ("1ms", false)] {
         let fault = format!(
             "delay the next data app -> stripe by {delay} at POST /v1/checkout/sessions/{{id}}/expire"
         );
         let report = output_of(file, script, &["run", "--fault", &fault]);
-        assert_eq!(report.contains("QUESTION Is the extra"), is_asked, "{report}");
+        assert_eq!(report.contains("REVIEW"), has_outcome, "{report}");
     }
 }
 

@@ -78,8 +78,8 @@ fn assert_found(system: &TempDir, parts: &[&str]) {
 #[track_caller]
 fn assert_twins([bug, twin]: [TempDir; 2], fault: &str, parts: &[&str]) {
     assert_output(bug.path(), &["run", "--fault", fault], 1, parts);
-    let report = assert_output(twin.path(), &["run", "--fault", fault], 0, &["HOLDS"]);
-    assert!(!report.contains("QUESTION"), "{report}");
+    assert_output(twin.path(), &["run", "--fault", fault], 0, &["HOLDS"]);
+    assert!(!twin.path().join("seeds/outcomes").exists(), "the twin has an outcome");
 }
 
 #[test]

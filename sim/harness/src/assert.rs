@@ -103,8 +103,8 @@ impl Sweep {
     /// The failing plan is shrunk and saved in the [corpus](Self::corpus), where it becomes a
     /// regression test. Without a corpus it is saved in `holdover/` under Cargo's target directory.
     /// The report includes the command that replays it. Under GitHub Actions, failures are also
-    /// printed as annotations. The plan of each question is saved in `holdover/questions/` under the
-    /// target directory.
+    /// printed as annotations. The plan of each open outcome is saved in `holdover/outcome-plans/` under
+    /// the target directory.
     ///
     /// A long sweep shows its progress on standard error, and every sweep its last line, even without
     /// `--nocapture`. `cargo test --quiet` hides both.
@@ -192,7 +192,6 @@ impl Sweep {
         // A test that passes must not change the checkout, so these plans stay out of the corpus.
         let (directory, test) =
             (directory::choose(Some(&default_plan_directory())), test_command());
-        results.save_questions(&directory, Some(&test), &question_command);
         results
             .review_outcomes(&answer_file, &directory, Some(&test), &replay_command)
             .unwrap_or_else(|error| fail(error));
@@ -459,12 +458,6 @@ fn instructions(saved: &SavedPlan, file: Result<PathBuf, PlanError>) -> (PathBuf
 
 fn replay_line(file: &Path) -> String {
     format!("replay with: {}", replay_command(file))
-}
-
-/// The replay of a question passes, and libtest hides the output of such a test.
-fn question_command(file: &Path) -> String {
-    let separator = if test_name().is_some() { "" } else { " --" };
-    format!("{}{separator} --nocapture", replay_command(file))
 }
 
 /// The shell command that replays a saved plan in the current test.

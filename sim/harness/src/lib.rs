@@ -22,6 +22,7 @@ pub mod row;
 pub mod rule;
 pub mod run;
 pub mod search;
+mod setting_text;
 pub mod shrink;
 pub mod situation;
 pub mod stand_in;

@@ -1,4 +1,4 @@
-//! Guesses from its names what an effect is for. The guess orders a report and may keep a question open, but excuses nothing.
+//! Guesses from its names what an effect is for. The guess orders a report and may keep a doubt open, but excuses nothing.
 
 use holdover_standin::words::is_among;
 

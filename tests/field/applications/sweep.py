@@ -88,12 +88,12 @@ class Application:
         for failure in report["failures"]:
             if failure["class"]:  # Further runs of the same failure have none.
                 print("  {finding} in run {first_failing_run}: {explanation}".format(**failure))
-        for question in report["questions"]:
-            print("  question: {question}".format(**question))
+        for outcome in report["outcomes"]["open"]:
+            print("  outcome {id}: {differences}".format(**outcome))
         if {failure["finding"] for failure in report["failures"]} != set(self.broken):
             print(f"  expected {', '.join(self.broken) or 'no failure'}")
             return False
-        return bool(self.broken) or result.returncode == 0
+        return bool(self.broken) or result.returncode == 0 or report["verdict"] == "undecided"
 
     def confirm(self) -> bool:
         if not (HERE / self.name / "confirm.py").exists():

@@ -19,7 +19,7 @@ def edge(request):
     credit = json.loads(request.body)
     redis("SET fence 1")
     is_new = redis(f"SADD keys {credit['idempotency_key']}") == b":1\r\n"
-    # A doubled number with such a name only raises a question.
+    # A doubled number with such a name only has an outcome.
     total = "hits" if "hits" in os.environ["MODE"] else "balance"
     if is_new or "repeats" in os.environ["MODE"]:
         redis(f"INCRBY {total} {credit['cents']}")

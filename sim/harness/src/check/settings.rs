@@ -49,6 +49,12 @@ impl Settings {
             || self.record_store(role).is_some_and(|store| store.is_server() && store.is_read())
     }
 
+    /// Whether the user has declared that none of a role's data is to be compared.
+    pub(crate) fn leaves_out(&self, role: &str) -> bool {
+        let with_rows = self.databases.as_ref().and_then(|databases| databases.of_role(role));
+        with_rows.into_iter().chain(self.record_store(role)).any(|store| !store.is_read())
+    }
+
     pub(crate) fn has_rows(&self) -> bool {
         self.databases.as_ref().is_some_and(Databases::exist)
     }

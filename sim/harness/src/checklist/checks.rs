@@ -1,13 +1,16 @@
 //! What the automatic rules have made of a checklist's run. They judge it as they do in a sweep.
 
 use holdover_history::check::{DefaultRule, NotJudged, Remark};
+use holdover_history::outcome::Difference;
 
+use crate::check::wording::Doubted;
 use crate::run::Activity;
 use crate::stand_in::facts::{Fact, Facts};
 
 pub(super) struct Checks {
     pub(super) remarks: Vec<Remark>,
     facts: Facts,
+    doubts: Vec<Doubted>,
     /// Whether the run has faults, and its stored data was compared with that of a reference.
     is_compared: bool,
     /// Whether it has a staged takeover that was judged.
@@ -19,6 +22,7 @@ impl Checks {
         Self {
             remarks: activity.remarks.clone(),
             facts: activity.stand_ins.clone(),
+            doubts: activity.doubts.clone(),
             is_compared: activity.judged_runs.get(DefaultRule::SameData.name()) == Some(&1),
             has_judged_takeover: activity.judged_runs.get(DefaultRule::NoStaleEffect.name())
                 == Some(&1),
@@ -30,7 +34,7 @@ impl Checks {
         let has_late_write =
             self.remarks.iter().any(|remark| matches!(remark, Remark::LateWrite { .. }));
         !has_late_write
-            && self.question().is_none()
+            && self.doubt().is_none()
             && (self.has_judged_takeover || self.data_gap().is_none())
     }
 
@@ -50,14 +54,12 @@ impl Checks {
     }
 
     /// A sentence about a difference that only a guess would excuse.
-    pub(super) fn question(&self) -> Option<String> {
-        self.facts.iter().find_map(|(host, subject, fact)| {
-            let Fact::Question(question) = fact else { return None };
-            Some(format!(
-                "The run may break {} in `{subject}` on {host}. A sweep asks about that, and shows how to settle it.",
-                question.rule
-            ))
-        })
+    pub(super) fn doubt(&self) -> Option<String> {
+        let Doubted { rule, outcome, .. } = self.doubts.first()?;
+        let Difference { host, data, .. } = outcome.differences.first()?;
+        Some(format!(
+            "The run may break {rule} in `{data}` on {host}. A sweep shows that as an outcome to review."
+        ))
     }
 
     /// Why a run that has passed may still have other data than a fault-free one, if it may.
@@ -77,6 +79,6 @@ impl Checks {
             )),
             _ => None,
         });
-        self.question().or(omission)
+        self.doubt().or(omission)
     }
 }

@@ -16,17 +16,22 @@ pub const DEFAULT: &str = "seeds";
 /// The directory that takes the place of a project's own [`DEFAULT`].
 const SUBSTITUTE: &str = "holdover-seeds";
 
-/// The subdirectory for the plans of questions and outcomes, which are no part of the corpus.
-pub(crate) const QUESTIONS: &str = "questions";
+/// The subdirectory for the plans of outcomes, which are no part of the corpus.
+pub(crate) const EXAMPLES: &str = "outcome-plans";
+
+/// Releases up to 0.1.6 have left such plans here.
+const QUESTIONS: &str = "questions";
 
 /// The subdirectory for the files of a [review](crate::review).
 pub const OUTCOMES: &str = "outcomes";
+
+const SUBDIRECTORIES: [&str; 3] = [EXAMPLES, QUESTIONS, OUTCOMES];
 
 /// What a directory entry says about the directory's owner.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Entry {
     Plan,
-    /// The directory [`QUESTIONS`] or [`OUTCOMES`], without any data.
+    /// One of holdover's own, without any data.
     Subdirectory,
     /// A `.toml` file without a readable key. It is a damaged plan, unless there is data beside it.
     Unreadable,
@@ -45,8 +50,10 @@ pub fn choose(named: Option<&Path>) -> PathBuf {
         target_env = "gnu",
         any(target_arch = "x86_64", target_arch = "aarch64")
     ))]
-    for reserved in [&directory, &directory.join(QUESTIONS), &directory.join(OUTCOMES)] {
-        holdover_process::reserve_for_plans(reserved);
+    for reserved in
+        [directory.clone()].into_iter().chain(SUBDIRECTORIES.map(|name| directory.join(name)))
+    {
+        holdover_process::reserve_for_plans(&reserved);
     }
     directory
 }
@@ -54,7 +61,7 @@ pub fn choose(named: Option<&Path>) -> PathBuf {
 /// The directory of the corpus to which a saved plan belongs.
 pub fn of_plan(file: &Path) -> PathBuf {
     let folder = file.parent().unwrap_or(Path::new(""));
-    if folder.ends_with(QUESTIONS) {
+    if folder.ends_with(EXAMPLES) || folder.ends_with(QUESTIONS) {
         folder.parent().unwrap_or(folder).into()
     } else {
         folder.into()
@@ -138,7 +145,7 @@ impl Entry {
             file::read(path).map_or(Self::Unreadable, |text| Self::of_toml(&text))
         } else if name.starts_with('.') || name.starts_with("README") {
             Self::Neutral
-        } else if (name == QUESTIONS || name == OUTCOMES)
+        } else if SUBDIRECTORIES.contains(&&*name)
             && list(path).is_ok_and(|paths| paths.iter().all(|path| Self::of(path) != Self::Data))
         {
             Self::Subdirectory

@@ -265,11 +265,6 @@ fn rule_status(results: &Results, name: &str) -> Came {
         if let Some(why) = results.known_of(name) {
             return Came::Skipped { why };
         }
-        if results.is_in_question(name) {
-            let questions = super::questions::all(results);
-            let own = questions.iter().filter(|asked| asked.rule == name);
-            return Came::Skipped { why: own.map(super::questions::Asked::text).collect() };
-        }
         let Some(reason) = results.withheld_reason(name) else { return Came::Passed };
         let why = format!("not checked, because {reason}");
         let is_required = results.unchecked_required_rules().contains(&name);

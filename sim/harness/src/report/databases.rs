@@ -10,8 +10,8 @@ use serde::Serialize;
 use super::detail::Detail;
 use super::records;
 use crate::interface::{Interface, Setting};
+use crate::setting_text::toml_key;
 use crate::stand_in::facts::{Fact, ServerState};
-use crate::stand_in::question::toml_key;
 use crate::sweep::Results;
 
 /// More compared tables, and more reads, keys or files, are only counted. [`left_out`] names all that is left out.
@@ -211,7 +211,7 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         | Fact::UnjudgedChange
         | Fact::FailedGuess { .. }
         | Fact::MisleadingGuess { .. }
-        | Fact::Question(_)
+        | Fact::UnreadWrite
         | Fact::RecordedFailure { .. }
         | Fact::RecordedState
         | Fact::OtherResponse { .. }

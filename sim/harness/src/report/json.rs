@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use super::questions::{self, Asked};
 use crate::plan::Plan;
 use crate::review::OpenOutcome;
 use crate::run::Finding;
@@ -187,15 +186,13 @@ pub fn sweep<'a>(
 }
 
 /// The report of a replay, with the keys `status`, `nearby_runs` and `reason` of its
-/// [examination](Shown::examination), and any `questions`.
+/// [examination](Shown::examination), and any `outcomes`.
 #[derive(Clone, Debug, Serialize)]
 pub struct Examined<R> {
     #[serde(flatten)]
     report: R,
     #[serde(flatten)]
     examination: Option<Examination>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    questions: Vec<Asked>,
     /// Those that the answers do not accept.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     outcomes: Vec<OpenOutcome>,
@@ -205,8 +202,7 @@ impl<R> Examined<R> {
     /// Adds the examination of `shown` to its report.
     pub fn new(report: R, shown: &Shown) -> Self {
         let outcomes = [&shown.review.bugs[..], &shown.review.open].concat();
-        let questions = questions::of_replay(shown);
-        Self { report, examination: shown.examination(), questions, outcomes }
+        Self { report, examination: shown.examination(), outcomes }
     }
 }
 

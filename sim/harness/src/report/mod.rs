@@ -41,7 +41,6 @@ pub mod once;
 mod page;
 mod past;
 pub mod perfetto;
-mod questions;
 mod race;
 pub mod receipts;
 mod records;

@@ -28,9 +28,7 @@ pub(super) fn of(results: &Results) -> String {
         format!("read each REVIEW above, and if all are right, run this test with {ACCEPT}=1")
     } else if has_open_outcome {
         "`holdover review` goes through each REVIEW above".into()
-    } else if !results.questions().is_empty() {
-        format!("answer each QUESTION in {report}")
-    } else if !results.reservations().is_empty() {
+    } else if !results.unreviewable_gaps().is_empty() {
         format!("read the remedy in {report}")
     } else {
         further_search(results)

@@ -82,9 +82,6 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         lines.extend(rules.map(|rule| format!("rule {rule}: {}", rule_status(once, rule))));
     }
     lines.extend(super::databases::unread_stores(results));
-    let questions: String =
-        super::questions::all(results).iter().map(super::questions::Asked::text).collect();
-    text += &printable(&questions);
     text += &printable(&results.review.text());
     let faults = match plan.faults.len() {
         0 => "without faults".into(),
@@ -103,9 +100,6 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
             )
         }
         (None, Some(shortfall)) => format!("UNDECIDED {name}: {shortfall}"),
-        (None, None) if !questions.is_empty() => {
-            format!("PARTIAL {name}: {effort}; only a guess makes it acceptable")
-        }
         (None, None) if !results.in_process_clients().is_empty() => {
             format!(
                 "PARTIAL {name}: {effort}; no fault can reach the work in a client's own process"
@@ -132,8 +126,6 @@ fn rule_status(once: &Once, rule: &str) -> String {
         format!("{extent}, because {}", clause(*reason))
     } else if let Some(reason) = results.withheld_reason(rule) {
         format!("not checked, because {reason}")
-    } else if results.is_in_question(rule) {
-        "has an open question".into()
     } else if let Some(known) = results.known_of(rule) {
         known
     } else if results.counts.runs_with_faults == 0 && needs_fault(once, rule) {

@@ -138,12 +138,12 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         )
     };
     Some(match fact {
-        // Roles, notices, questions and databases have their own lines. A matched route needs none.
+        // Roles, notices and databases have their own lines. A matched route needs none.
         Fact::Received(_)
         | Fact::MatchedRoute
         | Fact::Notice(_)
         | Fact::DeclaredHarmless
-        | Fact::Question(_)
+        | Fact::UnreadWrite
         | Fact::ComparedTable
         | Fact::VaryingTable
         | Fact::HousekeepingTable
@@ -238,8 +238,8 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
              nonce. Send the same parameters in each attempt"
         ),
         Fact::AcceptedChange => format!(
-            "note: {request} is not refused if it has a used id and another payload. That breaks one-intent-per-key \
-             in a system that names a destination"
+            "note: {request} is not refused if it has a used id and another payload. That is an outcome of a sweep, \
+             and breaks one-intent-per-key in a system that names a destination"
         ),
         Fact::UnjudgedChange => format!(
             "warning: one-intent-per-key did not check whether {request} is refused if it has a used id and another \

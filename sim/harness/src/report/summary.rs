@@ -9,7 +9,7 @@ use holdover_events::text::{one_line, printable};
 use holdover_history::check::Harm;
 
 use super::detail::Detail;
-use super::{clients, core_faults, next_step, questions, unchecked_plans};
+use super::{clients, core_faults, next_step, unchecked_plans};
 use crate::count::counted;
 use crate::run::{FailureSite, Reach};
 use crate::sweep::causes::Symptoms;
@@ -50,7 +50,6 @@ fn summary(results: &Results, detail: Detail) -> String {
         notes(&results.caveats),
         notes(other_systems(results).as_slice()),
         warnings(results),
-        questions::all(results).iter().map(questions::Asked::text).collect(),
         outcomes(results),
         problems(results),
         rules(results),
@@ -439,7 +438,8 @@ pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
             "NOT CHECKED: state that survives in a `static`, which needs `.isolated()`".into(),
         );
     }
-    for data in results.unread_state() {
+    for (host, subject) in results.unread_state() {
+        let data = crate::review::unread_data(host, subject);
         lines.push(one_line(&format!("NOT CHECKED: {data}, which holdover could not read")));
     }
     let unreached = results.unreached_stand_ins();

@@ -16,7 +16,7 @@ use crate::report::explanation::Analysis;
 use crate::report::page::Ink;
 use crate::report::summary::notes;
 use crate::report::transcript::Transcript;
-use crate::report::{Page, questions, timeline};
+use crate::report::{Page, timeline};
 use crate::rule::Demand;
 use crate::rule::Explanation;
 use crate::rule::witness::Witnesses;
@@ -349,8 +349,6 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
         None => run_details(system, shown, page),
     };
     text += &page.lines(&notes(&system_caveats(system)));
-    let asked: String = questions::of_replay(shown).iter().map(questions::Asked::text).collect();
-    text += &printable(&asked);
     text += &printable(&shown.review.text());
     let is_unchecked = shown.is_stale() || divergence.is_some();
     let held = if is_unchecked {
@@ -361,10 +359,8 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
         "an outcome that is marked as a bug"
     } else if !shown.review.open.is_empty() {
         "an outcome that needs review"
-    } else if asked.is_empty() {
-        "everything held"
     } else {
-        "an open question"
+        "everything held"
     };
     let verdict = run.finding.as_ref().map_or(held, |finding| finding.class());
     let _ = writeln!(text, "digest {}\nverdict {}", hex::encode(run.digest), one_line(verdict));

@@ -2,17 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use holdover_history::rules::Doubt;
-
 use super::case::{self, Came};
 use super::html;
 use crate::evidence::Secrets;
 use crate::interface::Interface;
+use crate::review::Answers;
 use crate::rule::witness::{Claim, Witnesses};
 use crate::run::Activity;
 use crate::search::{BlindSpot, CoreSize, ListedSite, Mix, Shard};
 use crate::stand_in::facts::Fact;
-use crate::stand_in::question::Question;
 use crate::sweep::results::Ending;
 use crate::sweep::verdict::Verdict;
 use crate::sweep::{Observations, Results};
@@ -54,17 +52,15 @@ fn at_effects(fact: Option<Fact>) -> Results {
     sweep(Some(Depth::Effects), &[], fact)
 }
 
-fn question() -> Fact {
-    Fact::Question(Box::new(Question {
-        test: None,
-        state: None,
-        doubt: Doubt::Rows,
-        rule: "same-data".into(),
-        route: None,
-        site: None,
-        faults: vec!["a response was lost".into()],
-        evidence: "a row was added twice".into(),
-    }))
+/// Applies the answers of a user who has accepted every outcome, or none.
+fn reviewed(mut results: Results, accepts: bool) -> Results {
+    let mut answers = Answers::default();
+    results.apply_answers(&answers);
+    if accepts {
+        answers.accept_all(results.review.open.iter().map(|open| open.outcome()).collect());
+        results.apply_answers(&answers);
+    }
+    results
 }
 
 fn strict(mut results: Results) -> Results {
@@ -90,15 +86,16 @@ fn the_last_line_has_the_verdict_the_coverage_and_one_next_step() {
     let effects = "PARTIAL shop: no failure in 1 of 1 core fault at effects, 0 of 1 in the workload and 0 of 0 others";
     let quick = "PARTIAL shop: no failure in 1 of 1 quick faults, which are only the likeliest of 2 core faults";
     let all = "HOLDS shop: all 2 core faults at 2 sites, 0 follow-ups and 0 random seeds";
+    let undecided = effects.replace("PARTIAL", "UNDECIDED");
     let timed = Results { ending: Ending::OutOfTime, planned_runs: 2, ..sweep(None, &[], None) };
     for (results, claim, ending) in vec![
         (timed, effects, ". Next: a --duration of about 0 s would try the 1 remaining core fault"),
         (at_effects(None), effects, ". Next: --depth workload would try 1 more"),
         (sweep(Some(Depth::Quick), &[], None), quick, ". Next: --depth workload would try 1 more"),
         (
-            at_effects(Some(question())),
-            effects,
-            ", but with 1 open question. Next: answer each QUESTION in the report above",
+            reviewed(at_effects(Some(Fact::SerialServer)), false),
+            &undecided,
+            ", but 1 outcome needs review. Next: `holdover review` goes through each REVIEW above",
         ),
         (
             sweep(None, &[], None),
@@ -129,30 +126,57 @@ fn a_strict_sweep_passes_once_its_chosen_sites_are_finished() {
 }
 
 #[test]
-fn an_open_point_fails_only_a_strict_sweep() {
-    let mut in_process = at_effects(None);
+fn a_gap_is_undecided_until_it_is_accepted_and_then_partial() {
+    let whole = |fact| sweep(None, &[1], fact);
+    let mut in_process = whole(None);
     let spot = BlindSpot::InProcess { client: "tests".into(), hosts: vec!["api".into()] };
     in_process.definition.blind_spots.push(spot);
-    let mut without_rule = at_effects(None);
-    without_rule.definition.interface = Interface::Rust;
-    let mut unjudged = at_effects(None);
+    let mut unjudged = whole(None);
     let mut takeover = Activity::default();
     takeover.judged_runs.insert("no-stale-effect".into(), 0);
     unjudged.counts.observations.add_activity(takeover);
-    let cases = vec![
+    for (results, gap) in vec![
         (unjudged, "no witness for no-stale-effect"),
-        (at_effects(Some(question())), "1 open question"),
-        (at_effects(Some(Fact::SerialServer)), "a race without overlap on api"),
-        (at_effects(Some(Fact::NoHandledWebhook)), "no accepted webhook of api"),
-        (at_effects(Some(Fact::WaitingBuyer)), "an unpaid Checkout Session of api"),
-        (
-            at_effects(Some(Fact::NoUsualState)),
-            "a failed reading of the state of the fault-free runs",
-        ),
         (in_process, "in-process work of tests"),
-        (without_rule, "no rule"),
-        (sweep(None, &[], None), "1 untried core fault"),
-    ];
+        (whole(Some(Fact::SerialServer)), "a race without overlap on api"),
+        (whole(Some(Fact::NoHandledWebhook)), "no accepted webhook of api"),
+        (whole(Some(Fact::WaitingBuyer)), "an unpaid Checkout Session of api"),
+        (whole(Some(Fact::NoUsualState)), "a failed reading of "),
+        (whole(Some(Fact::UnreadWrite)), "writes to api, whose data is not read"),
+    ] {
+        let open = reviewed(results, false);
+        assert_eq!((passes(&open), open.verdict()), ([false; 3], Verdict::Undecided), "{gap}");
+        assert!(open.summary().contains(&format!("Not checked: {gap}")), "{}", open.summary());
+        let accepted = strict(reviewed(open, true));
+        assert_eq!((passes(&accepted), accepted.verdict()), ([true; 3], Verdict::Partial), "{gap}");
+        assert!(last_line(&accepted).contains(gap), "{}", last_line(&accepted));
+    }
+}
+
+#[test]
+fn the_answer_about_an_unread_store_covers_only_the_requests_that_it_names() {
+    let mut results = reviewed(sweep(None, &[1], Some(Fact::UnreadWrite)), false);
+    let mut answers = Answers::default();
+    answers.accept_all(vec![results.review.open[0].outcome()]);
+    let mut further = Activity::default();
+    further.stand_ins.insert(("api".into(), "insert refunds".into(), Fact::UnreadWrite));
+    results.counts.observations.add_activity(further);
+    results.apply_answers(&answers);
+    assert_eq!(results.verdict(), Verdict::Undecided);
+}
+
+#[test]
+fn an_accepted_changed_payload_is_no_gap() {
+    let open = reviewed(sweep(None, &[1], Some(Fact::AcceptedChange)), false);
+    assert_eq!(open.verdict(), Verdict::Undecided);
+    assert_eq!(reviewed(open, true).verdict(), Verdict::Holds);
+}
+
+#[test]
+fn an_open_point_fails_only_a_strict_sweep() {
+    let mut without_rule = at_effects(None);
+    without_rule.definition.interface = Interface::Rust;
+    let cases = vec![(without_rule, "no rule"), (sweep(None, &[], None), "1 untried core fault")];
     for (results, point) in cases {
         assert_eq!(passes(&results), [true; 3], "{point}");
         let open = point.replace("untried", "remaining");
@@ -175,13 +199,14 @@ fn unjudged_takeovers_do_not_fail_a_selected_invariant() {
     let mut results = at_effects(None);
     results.definition.required_rules = vec![vec![rule.into()]];
     results.counts.observations.add_activity(activity);
-    assert_eq!(passes(&results), [true; 3]);
-    assert_eq!(passes(&strict(results)), [false; 3]);
+    let open = reviewed(results, false);
+    assert_eq!(open.verdict(), Verdict::Undecided);
+    assert_eq!(passes(&reviewed(open, true)), [true; 3]);
 }
 
 #[test]
 fn a_strict_shard_leaves_the_decision_to_the_merge() {
-    let mut results = strict(at_effects(Some(question())));
+    let mut results = strict(sweep(None, &[], None));
     results.shard = Some(Shard::resolve("1/2").unwrap());
     assert_eq!(passes(&results), [true; 3]);
     let stored: Results = serde_json::from_str(&serde_json::to_string(&results).unwrap()).unwrap();

@@ -8,6 +8,7 @@ mod file;
 mod pending;
 #[cfg(test)]
 mod tests;
+mod undecided;
 mod wording;
 
 pub(crate) use answers::Standing;
@@ -16,3 +17,4 @@ pub(crate) use file::ACCEPT;
 pub use file::{AnswerFile, ReviewError};
 pub use holdover_history::outcome::Outcome;
 pub use pending::{OpenOutcome, PendingFile};
+pub(crate) use undecided::{gap_name, unread_data};

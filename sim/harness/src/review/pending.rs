@@ -24,9 +24,13 @@ const HEADER: &str = "\
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OpenOutcome {
+    /// 0 if it is one of the whole sweep.
     pub(crate) runs: u64,
     /// The faults of the example, in words.
     pub(crate) faults: Vec<String>,
+    /// What a check has seen in it, if that is in doubt.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) evidence: Vec<String>,
     /// The command that replays it.
     pub(crate) replay: Option<String>,
     pub(crate) client: Client,
@@ -36,7 +40,14 @@ pub struct OpenOutcome {
 impl OpenOutcome {
     /// The outcome of one run.
     pub(crate) fn of(Outcome { client, differences }: Outcome) -> Self {
-        Self { runs: 1, faults: Vec::new(), replay: None, client, differences }
+        Self {
+            runs: 1,
+            faults: Vec::new(),
+            evidence: Vec::new(),
+            replay: None,
+            client,
+            differences,
+        }
     }
 
     /// The outcome alone.
@@ -68,7 +79,7 @@ impl OpenOutcome {
                 .any(|one| matches!(one.change, Change::Missing | Change::Unset));
         let has_effect = self.differences.iter().any(|one| one.kind == Kind::Effect);
         let suspicion = (is_doubled && has_effect, is_doubled || is_silent_loss, has_effect);
-        (Reverse(suspicion), self.client, self.differences.len(), self.outcome())
+        (Reverse(suspicion), self.runs == 0, self.client, self.differences.len(), self.outcome())
     }
 }
 
@@ -143,6 +154,9 @@ impl PendingFile {
         for one in open {
             let _ =
                 write!(text, "\n[[open]]\nruns = {}\n{}", one.runs, list("faults", &one.faults));
+            if !one.evidence.is_empty() {
+                text += &list("evidence", &one.evidence);
+            }
             if let Some(command) = &one.replay {
                 let _ = writeln!(text, "replay = {}", inline(command));
             }

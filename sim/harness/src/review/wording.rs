@@ -3,16 +3,17 @@
 use std::fmt::Write as _;
 
 use holdover_events::text::one_line;
-use holdover_history::outcome::{Change, Client, Difference, Kind, Times};
+use holdover_history::outcome::{Change, Client, Difference, Gap, Kind, Times};
 
 use super::pending::OpenOutcome;
+use super::undecided;
 use crate::count::counted;
 
 /// A longer name is not aligned with the others.
 const PLACE_CHARS_MAX: usize = 40;
 
 fn change(difference: &Difference) -> String {
-    let Difference { kind, field, change, value, usual, times, .. } = difference;
+    let Difference { kind, host, data, field, change, value, usual, times, .. } = difference;
     let item = match kind {
         Kind::Effect => "request",
         Kind::Object => "object",
@@ -39,10 +40,8 @@ fn change(difference: &Difference) -> String {
         (Change::Missing, false) => "a value missing".into(),
         (Change::Set, _) => format!("{}, not empty", quoted(value, "set")),
         (Change::Unset, _) => "empty".into(),
-        (Change::InQuestion, _) => "right only under a guess; see its QUESTION".into(),
-        (Change::NotJudged, _) => {
-            "after a stall here, nothing shows what the replaced worker has changed".into()
-        }
+        (Change::InDoubt(doubt), _) => undecided::doubt(*doubt).into(),
+        (Change::Unchecked(gap), _) => undecided::gap_name(*gap, host, data),
         (Change::Higher, _) => "higher".into(),
         (Change::Lower, _) => "lower".into(),
         (Change::Replaced, _) if usual.is_none() => quoted(value, "another value"),
@@ -68,34 +67,50 @@ fn client(client: Client) -> &'static str {
         Client::SentTwice => {
             "A write without a key was carried out twice. Beside a run that has it once:"
         }
+        Client::Unmatched => {
+            "No fault-free run has the clients' requests. Beside their usual workload:"
+        }
         Client::Raced => "Two requests raced. Beside a run that has them in sequence:",
     }
 }
 
 impl OpenOutcome {
-    /// Its lines in a report, after a `heading` such as `REVIEW`.
-    pub fn text(&self, heading: &str) -> String {
-        let mut lines =
-            vec![format!("{heading} {}: the outcome of {}", self.id(), counted(self.runs, "run"))];
-        lines.extend(self.faults.iter().map(|fault| format!("  fault: {fault}")));
-        let is_of_check = self.differences.iter().all(|one| one.kind == Kind::Check);
-        lines.push(format!(
-            "  {}",
-            if is_of_check { "A check could not decide:" } else { client(self.client) }
-        ));
+    /// A line for each difference.
+    fn table(&self) -> impl Iterator<Item = String> {
         let width = |text: &dyn Fn(&Difference) -> String| {
             let widths = self.differences.iter().map(|one| text(one).chars().count());
             widths.filter(|width| *width <= PLACE_CHARS_MAX).max().unwrap_or(0)
         };
         let (host_width, place_width) = (width(&|one| one.host.clone()), width(&Difference::place));
-        for one in &self.differences {
-            lines.push(format!(
-                "    {:host_width$}  {:place_width$}  {}",
-                one.host,
-                one.place(),
-                change(one)
-            ));
+        self.differences.iter().map(move |one| {
+            format!("    {:host_width$}  {:place_width$}  {}", one.host, one.place(), change(one))
+        })
+    }
+
+    /// Its lines in a report, after a `heading` such as `REVIEW`.
+    pub fn text(&self, heading: &str) -> String {
+        let source =
+            if self.runs == 0 { "the whole sweep".into() } else { counted(self.runs, "run") };
+        let mut lines = vec![format!("{heading} {}: the outcome of {source}", self.id())];
+        lines.extend(self.faults.iter().map(|fault| format!("  fault: {fault}")));
+        match self.differences.first() {
+            Some(Difference { change: Change::Unchecked(gap), host, data, .. }) => {
+                lines.push(format!("  Not checked: {}", undecided::gap_name(*gap, host, data)));
+                if *gap == Gap::UnreadStore {
+                    lines.extend(self.differences.iter().map(|one| format!("    {}", one.data)));
+                }
+                lines.push(format!("  To close the gap, {}.", undecided::remedy(*gap)));
+            }
+            Some(Difference { change: Change::InDoubt(_), .. }) => {
+                lines.push("  A check could not decide:".into());
+                lines.extend(self.table());
+            }
+            _ => {
+                lines.push(format!("  {}", client(self.client)));
+                lines.extend(self.table());
+            }
         }
+        lines.extend(self.evidence.iter().map(|line| format!("  {line}")));
         lines.extend(self.replay.iter().map(|command| format!("  replay with: {command}")));
         lines.iter().fold(String::new(), |mut text, line| {
             let _ = writeln!(text, "{}", one_line(line));

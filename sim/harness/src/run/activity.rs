@@ -10,6 +10,7 @@ use super::diagnosis::Diagnosis;
 use super::failure_site::FailureSite;
 use super::impact::Impact;
 use super::reach::Reach;
+use crate::check::wording::Doubted;
 use crate::random::Seed;
 use crate::rule::subscription::as_pairs;
 use crate::rule::witness::Witnesses;
@@ -102,6 +103,8 @@ pub(crate) struct Activity {
     /// Those of a single run without a failure.
     #[serde(skip)]
     pub(crate) outcomes: Vec<Outcome>,
+    #[serde(skip)]
+    pub(crate) doubts: Vec<Doubted>,
     /// The steps of a single run's failure.
     #[serde(skip)]
     pub(crate) diagnosis: Option<Box<Diagnosis>>,

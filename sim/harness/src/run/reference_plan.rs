@@ -20,6 +20,9 @@ pub(super) const WAIT: Duration = Duration::from_secs(60);
 /// Denials can be injected for this long after the last request of the whole workload.
 pub(super) const DENIAL_MARGIN_US: u64 = 60_000_000;
 
+/// The time for which a restarted host is down.
+const RESTART_US: u64 = 1_000_000;
+
 /// Runs of about the same age share a reference.
 const AGE_STEP_S: u64 = 32;
 
@@ -167,6 +170,15 @@ impl ReferencePlan {
         }
         let until = Duration::from_secs(now.as_secs() / AGE_STEP_S * AGE_STEP_S);
         Some(Self { until, has_outputs: false, ..self })
+    }
+
+    /// The same run, at whose `end` a host is killed and starts again.
+    pub(super) fn restarted(mut self, host: &str, end: Duration) -> Self {
+        let at_us = u64::try_from(end.as_micros()).unwrap_or(0);
+        let fault = Fault::Kill { host: host.into(), restart_after_us: RESTART_US };
+        self.plan.faults.push(PlannedFault { trigger: Trigger::At { at_us }, fault });
+        self.plan.heal_at_us = at_us + 2 * RESTART_US;
+        Self { until: end + WAIT, has_outputs: false, ..self }
     }
 
     /// Adds faults on the clients' links. The workload's last request is at `last_request_ns`.

@@ -149,15 +149,16 @@ impl BlindSpot {
             Self::FailingTests { .. } => "tests that fail alone".into(),
             Self::LocalTests { .. } => "tests that reach no server".into(),
             Self::Unreached { stand_in } => format!("no request to {stand_in}"),
-            Self::NeedsServer { stand_in, needs: Shortfall::Queue } => {
-                format!("queue at {stand_in}")
-            }
-            Self::NeedsServer { stand_in, needs: Shortfall::ObjectStore } => {
-                format!("object store at {stand_in}")
-            }
-            Self::NeedsServer { stand_in, needs: Shortfall::Provider(omission, name) } => {
-                format!("{} at {stand_in}", notice_wording::subject(omission, name))
-            }
+            Self::NeedsServer { stand_in, needs } => format!("{} at {stand_in}", Self::need(needs)),
+        }
+    }
+
+    /// Names what a stand-in cannot provide.
+    pub(crate) fn need(needs: &Shortfall) -> String {
+        match needs {
+            Shortfall::Queue => "queue".into(),
+            Shortfall::ObjectStore => "object store".into(),
+            Shortfall::Provider(omission, name) => notice_wording::subject(omission, name),
         }
     }
 

@@ -11,7 +11,6 @@ use holdover_standin::{Answered, Notice, Role};
 use serde::{Deserialize, Serialize};
 
 use super::definition::StandIn;
-use super::question::Question;
 use super::sender::Served;
 use crate::world::guest::OutputLine;
 use crate::world::{ProcessExit, Sight, SightKind, Watches, World};
@@ -64,8 +63,6 @@ pub(crate) enum Fact {
         status: u16,
         body: String,
     },
-    /// Only a guess makes a run acceptable.
-    Question(Box<Question>),
     /// The write never landed, and this one has recorded the failure.
     RecordedFailure {
         record: String,
@@ -145,6 +142,8 @@ pub(crate) enum Fact {
     },
     /// The workload writes to a store whose data is never read.
     UnreadStore,
+    /// This request writes to such a store, and no setting leaves that store out.
+    UnreadWrite,
     /// A copy of this request to a server changed rows again, and counted as a request of its own.
     SecondRequest,
     /// The values of this column or JSON leaf vary among fault-free runs.
@@ -203,21 +202,15 @@ pub(crate) enum Fact {
 }
 
 impl Fact {
-    /// Names the data, if this says that holdover has tried to read it and has got nothing even without faults.
-    pub(crate) fn unread_state(&self, host: &str, subject: &str) -> Option<String> {
+    /// Whether this says that holdover has tried to read some data, and has got nothing even without faults.
+    pub(crate) fn is_failed_reading(&self) -> bool {
+        use Omission::{Fails, Unanswered, Unauthorized, Undecoded};
         match self {
-            Self::NoUsualState => Some("the state of the fault-free runs".into()),
-            Self::UnreadRecords { .. } => Some(format!("the data of {host}")),
-            Self::OmittedRecords {
-                omission:
-                    Omission::Unanswered
-                    | Omission::Unauthorized
-                    | Omission::Undecoded
-                    | Omission::Fails(_),
-                is_always: true,
-                ..
-            } => Some(format!("`{subject}` on {host}")),
-            _ => None,
+            Self::NoUsualState | Self::UnreadRecords { .. } => true,
+            Self::OmittedRecords { omission, is_always: true, .. } => {
+                matches!(omission, Unanswered | Unauthorized | Undecoded | Fails(_))
+            }
+            _ => false,
         }
     }
 }
@@ -397,10 +390,7 @@ impl FactWatch {
             Some((host.clone(), operation.clone(), fact))
         });
         let all = self.facts.iter().cloned().chain(guesses);
-        let masked = all.map(|(host, operation, mut fact)| {
-            if let Fact::Question(question) = &mut fact {
-                question.evidence = secrets.mask_displayed(&question.evidence);
-            }
+        let masked = all.map(|(host, operation, fact)| {
             let fact = secrets.mask_data(&fact).unwrap_or(fact);
             (host, secrets.mask(&operation).into(), fact)
         });

@@ -39,8 +39,6 @@ mod host;
 mod mail_host;
 pub(crate) mod notice_wording;
 mod offer;
-pub(crate) mod open_question;
-pub(crate) mod question;
 pub(crate) mod rules;
 pub(crate) mod sender;
 mod surroundings;

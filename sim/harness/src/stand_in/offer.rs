@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use holdover_standin::words::{is_among, split};
 use holdover_standin::{Counter, Write};
 
-use super::question::toml_key;
+use crate::setting_text::toml_key;
 
 /// The last words of the fields that APIs commonly keep unique.
 const NAMES: &str = "name slug login username handle reference sku";

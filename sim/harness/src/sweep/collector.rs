@@ -11,7 +11,6 @@ use sha2::{Digest, Sha256};
 
 use super::counts::Counts;
 use super::digests::RunDigests;
-use super::questions::QuestionPlans;
 use super::records::DivergenceRecord;
 use super::remarks::Remarks;
 use super::review::SeenOutcomes;
@@ -38,7 +37,6 @@ pub(super) struct Summary {
     reached: Vec<usize>,
     activity: Activity,
     remarks: Remarks,
-    question_plans: QuestionPlans,
     outcomes: SeenOutcomes,
     feedback: Feedback,
     divergence: Option<Divergence>,
@@ -71,7 +69,6 @@ impl Summary {
             reached,
             activity,
             remarks: Remarks::default(),
-            question_plans: QuestionPlans::default(),
             outcomes: SeenOutcomes::default(),
             feedback: Feedback::default(),
             divergence,
@@ -98,11 +95,8 @@ impl Summary {
         Self { remarks, ..self }
     }
 
-    pub(super) fn with_examples(
-        self,
-        (question_plans, outcomes): (QuestionPlans, SeenOutcomes),
-    ) -> Self {
-        Self { question_plans, outcomes, ..self }
+    pub(super) fn with_outcomes(self, outcomes: SeenOutcomes) -> Self {
+        Self { outcomes, ..self }
     }
 
     /// Marks a run whose finding did not recur.
@@ -340,7 +334,6 @@ impl Collector {
         activity.impacts.extend(activity.impact.take().map(|impact| (run, impact)));
         counts.observations.add_activity(activity);
         counts.observations.remarks.add(summary.remarks);
-        counts.observations.question_plans.add(summary.question_plans);
         counts.observations.outcomes.add(summary.outcomes);
         self.digests.update(digest);
         if let Some(digests) = run_digests {

@@ -3,7 +3,6 @@
 use holdover_history::check::Harm;
 use serde::{Deserialize, Serialize};
 
-use super::questions::QuestionPlans;
 use super::remarks::Remarks;
 use super::review::SeenOutcomes;
 use crate::run::impact::Impact;
@@ -15,8 +14,6 @@ pub(crate) struct Observations {
     /// `None` if it was not recorded, as in a sweep that never started.
     activity: Option<Activity>,
     pub(super) remarks: Remarks,
-    #[serde(skip_serializing_if = "QuestionPlans::is_empty")]
-    pub(super) question_plans: QuestionPlans,
     #[serde(skip_serializing_if = "SeenOutcomes::is_empty")]
     pub(super) outcomes: SeenOutcomes,
 }
@@ -60,7 +57,6 @@ impl Observations {
     pub(super) fn add(&mut self, other: Self) {
         self.add_activity(other.activity.unwrap_or_default());
         self.remarks.add(other.remarks);
-        self.question_plans.add(other.question_plans);
         self.outcomes.add(other.outcomes);
     }
 }

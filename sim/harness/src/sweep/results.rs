@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +12,6 @@ use super::counts::Counts;
 use super::cut_off::CutOff;
 use super::digests::RunDigests;
 use super::outcome;
-use super::questions::QuestionPlan;
 use super::records::{ClassRecord, DivergenceRecord, FailureRecord, RenamedPlan, ReplayRecord};
 use super::review::Review;
 use super::{EndsAt, Outcome, Replayed, Sweep};
@@ -22,7 +20,6 @@ use crate::interface::Interface;
 use crate::rule::KnownFailure;
 use crate::run::{FailureSite, Finding, Reach};
 use crate::search::{BlindSpot, CoreSize, ListedSite, Mix, Shard, Survey};
-use crate::stand_in::open_question::OpenQuestion;
 use crate::system::Scope;
 use crate::system::design_verdict::DesignVerdict;
 
@@ -211,11 +208,7 @@ impl Results {
             outcome.sweep.system.rules(&outcome.sweep.system.simplest()).unwrap_or_default();
         let received = rules.heard().into_iter().map(|(event, _)| (event, true));
         let unheard = outcome.unheard_subscriptions.iter().map(|event| (event.clone(), false));
-        let seen = &outcome.observations.outcomes;
-        // A file with a mistake accepts nothing. `assert_holds` and the commands report it.
-        let answers = (!seen.is_empty()).then(|| outcome.sweep.answer_file().load().ok());
-        Self {
-            review: Review::of(seen, &answers.flatten().unwrap_or_default()),
+        let mut results = Self {
             definition: Definition::of(&outcome.sweep, outcome.matrix_cells),
             is_strict: outcome.sweep.system.settings.is_strict,
             planned_runs,
@@ -239,7 +232,12 @@ impl Results {
             divergences: (0..).zip(outcome.divergences.iter().map(DivergenceRecord::of)).collect(),
             digest: outcome.digest,
             ..Self::unstarted("")
+        };
+        // A file with a mistake accepts nothing. `assert_holds` and the commands report it.
+        if !results.seen_outcomes().is_empty() {
+            results.apply_answers(&outcome.sweep.answer_file().load().unwrap_or_default());
         }
+        results
     }
 
     /// Adds the replays of the regression corpus.
@@ -373,23 +371,5 @@ impl Results {
 
     pub(crate) fn failures_of(&self, finding: &str) -> usize {
         self.failures.iter().filter(|failure| failure.finding == finding).count()
-    }
-
-    /// Saves the plan of each question below the directory of failing plans. `test_command` runs the sweep's Rust test.
-    ///
-    /// A question does not fail a sweep, so neither does an error here. The reports name it.
-    #[doc(hidden)]
-    pub fn save_questions(
-        &mut self,
-        plan_directory: &Path,
-        test_command: Option<&str>,
-        replay_command: &dyn Fn(&Path) -> String,
-    ) {
-        self.counts.observations.question_plans.save(plan_directory, test_command, replay_command);
-    }
-
-    /// `None` for a single run, and for the shards of earlier releases.
-    pub(crate) fn question_plan(&self, open: &OpenQuestion) -> Option<&QuestionPlan> {
-        self.counts.observations.question_plans.get(open)
     }
 }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::count::counted;
 use crate::plan::SavedPlan;
 use crate::review::{AnswerFile, Answers, OpenOutcome, ReviewError, Standing};
+use crate::run::Activity;
 use crate::wire::Labels;
 
 /// The runs that have one outcome.
@@ -15,7 +16,7 @@ use crate::wire::Labels;
 struct Seen {
     outcome: Outcome,
     runs: u64,
-    /// `None` for a single run, which is its own.
+    /// `None` if it is one of the whole sweep.
     example: Option<Example>,
 }
 
@@ -24,14 +25,16 @@ struct Seen {
 struct Example {
     /// Its faults and their sites, in words.
     faults: Vec<String>,
-    /// The text of its plan, so that a merge needs no system.
-    toml: String,
+    /// The text of its plan, so that a merge needs no system. `None` for a single run, which is its own example.
+    toml: Option<String>,
+    /// What a check has seen in it, if that is in doubt.
+    evidence: Vec<String>,
 }
 
 impl Example {
     /// It does not depend on the order of runs and shards.
     fn rank(&self) -> impl Ord {
-        (self.faults.len(), self.toml.len(), &self.toml)
+        (self.faults.len(), self.toml.as_ref().map(String::len), &self.toml)
     }
 }
 
@@ -40,17 +43,24 @@ impl Example {
 pub(crate) struct SeenOutcomes(Vec<Seen>);
 
 impl SeenOutcomes {
-    pub(super) fn of_run(outcomes: Vec<Outcome>, saved: Option<&SavedPlan>) -> Self {
+    pub(super) fn of_run(activity: &Activity, saved: Option<&SavedPlan>) -> Self {
         let labels = Labels::default();
-        let example = saved.map(|saved| Example {
-            faults: saved.plan.faults.iter().map(|planned| labels.describe(planned)).collect(),
-            toml: saved.to_toml(),
-        });
+        let planned = saved.into_iter().flat_map(|saved| &saved.plan.faults);
+        let faults: Vec<_> = planned.map(|planned| labels.describe(planned)).collect();
+        let toml = saved.map(SavedPlan::to_toml);
         let mut all = Self::default();
-        for outcome in outcomes {
-            all.insert(Seen { outcome, runs: 1, example: example.clone() });
+        for outcome in &activity.outcomes {
+            let doubt = activity.doubts.iter().find(|doubt| doubt.outcome == *outcome);
+            let evidence = doubt.map_or_default(|doubt| doubt.evidence.clone());
+            let example = Example { faults: faults.clone(), toml: toml.clone(), evidence };
+            all.insert(Seen { outcome: outcome.clone(), runs: 1, example: Some(example) });
         }
         all
+    }
+
+    /// Adds an outcome that belongs to no single run.
+    pub(super) fn add_of_sweep(&mut self, outcome: Outcome) {
+        self.insert(Seen { outcome, runs: 0, example: None });
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -118,9 +128,9 @@ impl Review {
             let listed = if is_bug { &mut review.bugs } else { &mut review.open };
             for Seen { outcome, runs, example } in all.0 {
                 let mut open = OpenOutcome { runs, ..OpenOutcome::of(outcome) };
-                if let Some(Example { faults, toml }) = example {
-                    open.replay = replay(&open, &toml);
-                    open.faults = faults;
+                if let Some(Example { faults, toml, evidence }) = example {
+                    open.replay = toml.and_then(|toml| replay(&open, &toml));
+                    (open.faults, open.evidence) = (faults, evidence);
                 }
                 listed.push(open);
             }

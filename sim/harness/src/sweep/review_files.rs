@@ -1,13 +1,16 @@
 //! The files of a sweep's review: the answers that it reads, and the open outcomes and plans that it writes.
 
-use std::path::Path;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use holdover_events::text::file_stem;
+use sha2::{Digest, Sha256};
 
 use super::Sweep;
-use super::questions::save_example;
 use super::results::Results;
 use super::review::Review;
-use crate::plan::directory;
-use crate::review::{AnswerFile, PendingFile, ReviewError};
+use crate::plan::{PlanError, SavedPlan, directory};
+use crate::review::{AnswerFile, Answers, PendingFile, ReviewError};
 
 impl Sweep {
     /// It is below the corpus, or else below `seeds`.
@@ -19,8 +22,8 @@ impl Sweep {
 }
 
 impl Results {
-    /// Applies the answers in a file, and leaves the open outcomes for `holdover review`. The other arguments are those of
-    /// [`save_questions`](Self::save_questions).
+    /// Applies the answers in a file, and leaves the open outcomes for `holdover review`. Their plans are saved below
+    /// `plan_directory`. `test_command` runs the sweep's Rust test.
     ///
     /// # Errors
     ///
@@ -37,11 +40,11 @@ impl Results {
         if !self.decides_coverage() {
             return Ok(());
         }
-        let seen = &self.counts.observations.outcomes;
+        let seen = &self.seen_outcomes();
         let answers = file.settle(seen.outcomes())?;
         let mut problem = None;
         self.review = Review::new(seen, &answers, |open, toml| {
-            let saved = save_example(toml, plan_directory, test_command, "outcome", &open.id());
+            let saved = save_example(toml, plan_directory, test_command, &open.id());
             saved
                 .map(|path| replay_command(&path))
                 .map_err(|error| problem = Some(error.to_string()))
@@ -56,6 +59,11 @@ impl Results {
         Ok(())
     }
 
+    /// Applies some answers, and writes no file.
+    pub(crate) fn apply_answers(&mut self, answers: &Answers) {
+        self.review = Review::of(&self.seen_outcomes(), answers);
+    }
+
     /// The name of its system.
     #[doc(hidden)]
     pub fn system(&self) -> &str {
@@ -66,4 +74,26 @@ impl Results {
     pub(crate) fn deciding_review(&self) -> Option<&Review> {
         self.decides_coverage().then_some(&self.review)
     }
+}
+
+/// Saves the text of an outcome's plan. It is no regression test, so it stays outside the corpus, and a later sweep replaces it.
+fn save_example(
+    toml: &str,
+    plan_directory: &Path,
+    test_command: Option<&str>,
+    outcome_id: &str,
+) -> Result<PathBuf, PlanError> {
+    let mut saved = SavedPlan::from_toml("the plan of an example", toml)?;
+    let mut stem = format!("{}-{outcome_id}", file_stem(&saved.system));
+    // Several tests may sweep systems of one name.
+    if let Some(command) = test_command {
+        saved.record_test(command);
+        stem = format!("{stem}-{}", hex::encode(&Sha256::digest(command)[..4]));
+    }
+    let directory = plan_directory.join(directory::EXAMPLES);
+    fs::create_dir_all(&directory)
+        .map_err(|error| PlanError::File { file: directory.display().to_string(), error })?;
+    let path = directory.join(format!("{stem}.toml"));
+    saved.save_again(&path)?;
+    Ok(path)
 }

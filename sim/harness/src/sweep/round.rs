@@ -9,7 +9,6 @@ use std::thread;
 
 use super::collector::{Collector, Summary};
 use super::confirmation::Confirmation;
-use super::questions::QuestionPlans;
 use super::remarks::RemarkWatch;
 use super::review::SeenOutcomes;
 use super::shown::{anchored, save_run};
@@ -20,7 +19,6 @@ use crate::run::watchdog::{self, Busy, Watchdog};
 use crate::run::{Activity, Finding, Run};
 use crate::search::isolation_trial::run_both_ways;
 use crate::search::{Origin, Search, Survey};
-use crate::stand_in::open_question::OpenQuestion;
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
 use crate::wire::Capture;
@@ -258,32 +256,30 @@ impl Shared {
         }
         let (feedback, advice, divergence, examples) = examined.unwrap_or_default();
         let summary = Summary::new(origin, plan, run, (reached, activity), divergence)
-            .with_examples(examples);
+            .with_outcomes(examples);
         Some(summary.with_feedback(feedback).with_advice(advice).with_remarks(remarks.finish()))
     }
 }
 
-/// The questions and the outcomes of a run, each with its plan. `repeat` makes the run again.
+/// The outcomes of a run, each with its plan. `repeat` makes the run again.
 fn examples(
     sweep: &Sweep,
     (plan, run, activity): (&Plan, &Run, &Activity),
     mut capture: Option<Capture>,
     repeat: impl FnOnce(&Capture),
-) -> (QuestionPlans, SeenOutcomes) {
-    let questions = OpenQuestion::among(&activity.stand_ins);
-    if questions.is_empty() && activity.outcomes.is_empty() {
-        return Default::default();
+) -> SeenOutcomes {
+    if activity.outcomes.is_empty() {
+        return SeenOutcomes::default();
     }
     let has_open_outcome = || {
         let answers = sweep.answer_file().load().unwrap_or_default();
         activity.outcomes.iter().any(|outcome| answers.standing(outcome) != Standing::Accepted)
     };
     // Runs without programs are cheap, so only those that a report shows record their sites.
-    if capture.is_none() && (!questions.is_empty() || has_open_outcome()) {
+    if capture.is_none() && has_open_outcome() {
         repeat(capture.insert(Capture::default()));
     }
     let plan = capture.map_or_else(|| plan.clone(), |capture| anchored(plan, run, &capture));
     let saved = save_run(&sweep.system, &plan, run);
-    let outcomes = SeenOutcomes::of_run(activity.outcomes.clone(), Some(&saved));
-    (QuestionPlans::of_run(questions, &saved), outcomes)
+    SeenOutcomes::of_run(activity, Some(&saved))
 }

@@ -7,7 +7,6 @@ use super::confirmation::Confirmation;
 use super::divergence::origin::{Recorder, Recording};
 use super::examination::{self, Examination, Examiner, PlanStatus};
 use super::injection::Injections;
-use super::questions::ReplayedQuestions;
 use super::review::{Review, SeenOutcomes};
 use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence};
 use crate::fault::Trigger;
@@ -20,7 +19,6 @@ use crate::search::isolation_trial::{
     check_isolated_hosts, compare_work_of, note_statics, run_both_ways,
 };
 use crate::search::other_tests::{self, FirstRuns};
-use crate::stand_in::open_question::OpenQuestion;
 use crate::system::AnySystem;
 use crate::wire::Capture;
 use crate::world::World;
@@ -37,7 +35,6 @@ pub struct Shown {
     pub divergence: Option<Divergence>,
     /// What a replay has found out about a saved failure that holds, or about a plan that has tested nothing.
     examination: Option<Examination>,
-    pub(crate) questions: ReplayedQuestions,
     outcomes: SeenOutcomes,
     /// Empty until the answers have been applied.
     pub(crate) review: Review,
@@ -50,7 +47,6 @@ impl Shown {
             run,
             divergence,
             examination: None,
-            questions: ReplayedQuestions::default(),
             outcomes: SeenOutcomes::default(),
             review: Review::default(),
         }
@@ -303,10 +299,8 @@ fn replay_as_planned(examiner: &Examiner<'_>, mut saved: SavedPlan) -> Result<Sh
             examination = Some(Examination { status: PlanStatus::Stale, nearby_runs: 0, reason });
         }
     }
-    let all = OpenQuestion::among(&activity.stand_ins);
-    let questions = ReplayedQuestions { all, interface: system.interface() };
-    let outcomes = SeenOutcomes::of_run(activity.outcomes, None);
-    Ok(Shown { examination, questions, outcomes, ..Shown::new(saved, run, divergence) })
+    let outcomes = SeenOutcomes::of_run(&activity, None);
+    Ok(Shown { examination, outcomes, ..Shown::new(saved, run, divergence) })
 }
 
 /// The reason why a saved failure is accepted, if it still occurs but is now known.

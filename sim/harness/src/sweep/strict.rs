@@ -1,4 +1,4 @@
-//! Strict sweeps, which pass only if their chosen sites are finished and nothing else withholds `HOLDS`.
+//! Strict sweeps, which pass only if their chosen sites are finished.
 
 use super::Sweep;
 use super::results::Results;
@@ -6,8 +6,7 @@ use crate::count::counted;
 
 impl Sweep {
     /// Makes the sweep [hold](super::Outcome::holds) only if it has tried every core fault of its
-    /// [`depth`](Self::depth) and [`focus`](Self::focus), and has no open question and no blind spot that
-    /// withholds `HOLDS`. This is `--strict`.
+    /// [`depth`](Self::depth) and [`focus`](Self::focus), and has something to check. This is `--strict`.
     ///
     /// The runs stay the same. A shard leaves the decision to the merge.
     #[must_use]
@@ -24,14 +23,9 @@ impl Results {
         self.is_strict = true;
     }
 
-    /// Names each failed reading of the state. It withholds `HOLDS`.
-    pub(crate) fn unread_state(&self) -> impl Iterator<Item = String> {
-        self.stand_in_facts().filter_map(|(host, subject, fact)| fact.unread_state(host, subject))
-    }
-
     /// Names all that a strict sweep does not accept, whether or not this one is strict.
     pub(crate) fn open_points(&self) -> Vec<String> {
-        let mut points = self.reservations();
+        let mut points = self.unreviewable_gaps();
         if let untried @ 1.. = self.untried_in_scope() {
             points.push(counted(untried, "untried core fault"));
         }

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use holdover_events::event::EventKind;
 use holdover_events::invariant::Need;
+use holdover_history::outcome;
 use serde::Serialize;
 
 use super::results::{Ending, Results};
@@ -19,7 +20,6 @@ use crate::run::Finding;
 use crate::run::Reach;
 use crate::search::BlindSpot;
 use crate::stand_in::facts::Fact;
-use crate::stand_in::open_question::OpenQuestion;
 use crate::stand_in::{DefaultRule, Role};
 
 /// The rule of three bounds nothing with fewer seeds.
@@ -372,7 +372,7 @@ impl Results {
             self.counts.observations.activity().is_some_and(|all| all.has_assertion);
         if !has_assertion
             && !self.has_settled_routes()
-            && self.questions().is_empty()
+            && !self.counts.observations.outcomes.outcomes().any(outcome::Outcome::is_in_doubt)
             && self.own_rules().iter().all(|rule| self.unchecked_reason(rule).is_some())
         {
             rules.extend(self.inapplicable_rules().map(DefaultRule::name).collect::<Vec<_>>());
@@ -397,47 +397,9 @@ impl Results {
             && self.stand_in_facts().all(|(.., fact)| *fact != Fact::Received(Role::Effect))
     }
 
-    pub(crate) fn questions(&self) -> Vec<OpenQuestion> {
-        OpenQuestion::among(self.stand_in_facts())
-    }
-
     /// Whether a sweep without failures has left something open, so that it must not say that its rules hold.
     fn has_gap(&self) -> bool {
         self.untried() > 0 || !self.reservations().is_empty()
-    }
-
-    /// Names all that withholds `HOLDS`, apart from untried core faults.
-    pub(crate) fn reservations(&self) -> Vec<String> {
-        let mut names = Vec::new();
-        if let count @ 1.. = self.questions().len() {
-            names.push(counted(count, "open question"));
-        }
-        if self.lacks_rule() {
-            names.push("no rule".into());
-        }
-        names.extend(self.awaited_witnesses().iter().map(|rule| format!("no witness for {rule}")));
-        for MissingReceipt { rule, kind, runs } in self.missing_receipts() {
-            names.push(format!("a missing receipt `{kind}` for {rule} in {runs}"));
-        }
-        names.extend(self.late_blind_spots().iter().map(BlindSpot::title));
-        names.extend(self.surviving_state().map(BlindSpot::title));
-        for test in self.failing_tests().unwrap_or_default() {
-            names.push(format!("the failing test {test}"));
-        }
-        names.extend(self.unread_state().map(|data| format!("a failed reading of {data}")));
-        for client in self.in_process_clients() {
-            names.push(format!("in-process work of {client}"));
-        }
-        for (host, _, fact) in self.stand_in_facts() {
-            if *fact == Fact::NoHandledWebhook {
-                names.push(format!("no accepted webhook of {host}"));
-            } else if *fact == Fact::SerialServer {
-                names.push(format!("a race without overlap on {host}"));
-            } else if *fact == Fact::WaitingBuyer {
-                names.push(format!("an unpaid Checkout Session of {host}"));
-            }
-        }
-        names
     }
 
     /// The absent receipts on whose loss the pass of some run rests.
@@ -463,11 +425,6 @@ impl Results {
         let has_assertion =
             self.counts.observations.activity().is_some_and(|all| all.has_assertion);
         !self.definition.interface.is_file() && !has_assertion && self.own_rules().is_empty()
-    }
-
-    /// Whether only a guess keeps a rule from being broken.
-    pub(crate) fn is_in_question(&self, rule: &str) -> bool {
-        self.questions().iter().any(|open| open.question.rule == rule)
     }
 
     /// The number of runs with faults that a rule could judge, if it compares them with references.
@@ -526,7 +483,7 @@ impl Results {
         }
     }
 
-    /// The reason why a rule that no run broke cannot be said to hold, apart from a question.
+    /// The reason why a rule that no run broke cannot be said to hold.
     pub(crate) fn withheld_reason(&self, rule: &str) -> Option<String> {
         match self.missing_receipts().find(|missing| missing.rule == rule) {
             Some(MissingReceipt { kind, runs, .. })
@@ -602,11 +559,7 @@ impl Results {
     /// The system's rules that were checked, and that no run broke.
     pub(crate) fn held_rules(&self) -> Vec<&str> {
         let mut rules = self.own_rules();
-        rules.retain(|rule| {
-            !self.is_broken(rule)
-                && !self.is_in_question(rule)
-                && self.withheld_reason(rule).is_none()
-        });
+        rules.retain(|rule| !self.is_broken(rule) && self.withheld_reason(rule).is_none());
         rules
     }
 

@@ -101,13 +101,22 @@ impl Anomaly {
         if is_repetition { redelivery_behind(run, &self.writes_in(run)) } else { None }
     }
 
+    /// Whether the [comparison of outcomes](crate::outcome) sees what it is about. That knows no ids or jobs, and neither
+    /// counts the requests that are taken to be repeatable, nor sees what a clean-up hides.
+    pub fn is_in_compared_data(&self) -> bool {
+        let is_uncounted =
+            matches!(self.excuse, Some(Excuse::Guess(Doubt::Update | Doubt::NoEffect)));
+        let is_other = matches!(self.evidence, Evidence::Ids(_) | Evidence::InspectedWrite { .. });
+        !is_uncounted && !is_other && self.cleanup.is_none()
+    }
+
     /// Whether nothing but a guess excuses it.
     pub(super) fn is_suspect(&self) -> bool {
         matches!(self.excuse, None | Some(Excuse::Guess(_)))
     }
 }
 
-/// The reason why an anomaly may be right. A guess leads to a question, and any other excuse to a note.
+/// The reason why an anomaly may be right. A guess leads to an outcome, and any other excuse to a note.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Excuse {
     /// The user has declared that such a row waits for a person, or it records a failure.
@@ -131,6 +140,8 @@ pub enum Excuse {
     OtherResponse(String),
     /// The later request with this label has cancelled the work.
     Cancelled(String),
+    /// Each start of its host makes the write, and the host has been restarted.
+    StartUp,
     Guess(Doubt),
 }
 
@@ -170,7 +181,7 @@ pub enum Evidence {
     Output(Difference),
     /// The explanation of a rule that inspects the state itself.
     Inspection { explanation: String, remedies: Vec<String> },
-    /// Likewise, with the write that its question is about.
+    /// Likewise, with the write that its doubt is about.
     InspectedWrite { write: Box<OutsideWrite>, explanation: String, remedies: Vec<String> },
 }
 

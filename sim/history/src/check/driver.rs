@@ -1,4 +1,4 @@
-//! The one place in which an anomaly becomes a failure, a question or a note.
+//! The one place in which an anomaly becomes a failure, a doubt or a note.
 //!
 //! An anomaly must outlast the waits of its stage, and also show against the run's own seed. The first of these
 //! then applies:
@@ -6,7 +6,7 @@
 //! 1. Its check has given an excuse other than a guess: a note.
 //! 2. It is a known failure: the run continues.
 //! 3. Its check finds a [costly excuse](Check::excuse): a note.
-//! 4. A guess excuses it: a question.
+//! 4. A guess excuses it: a doubt, which the user must review as an [outcome](crate::outcome).
 //! 5. Otherwise the run fails.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,15 +18,14 @@ use super::outcome::{Halt, Outcome, Remark};
 use super::rule::{DefaultRule, RuleId};
 use super::table::{self, IfHalted, Setup, Stage};
 use super::takeover::Takeover;
+use crate::outside::OutsideWrite;
 use crate::rules::missing::Notice;
 use crate::rules::{Doubt, keys};
 
-/// An anomaly that has not failed its run. It is a question if its excuse is a guess, and otherwise a note.
+/// An anomaly that has not failed its run. It is a doubt if its excuse is a guess, and otherwise a note.
 pub struct Excused {
     pub anomaly: Anomaly,
     pub excuse: Excuse,
-    /// For a question, the site of a known failure that would accept it.
-    pub site: Option<String>,
 }
 
 /// The checks of one run, and what they have found.
@@ -47,6 +46,7 @@ struct Ledger {
     excused: Vec<Excused>,
     lacks_write: bool,
     is_settled: bool,
+    is_refused: bool,
     is_unsure: bool,
     /// The results of all looks.
     has_looked: bool,
@@ -109,7 +109,7 @@ impl Driver {
                 (other, _) => other?,
             };
             let Some((index, unsettled)) = unsettled else {
-                self.withdraw_settled_questions();
+                self.withdraw_settled_doubts();
                 return Ok(None);
             };
             let is_final =
@@ -141,19 +141,23 @@ impl Driver {
     fn look<'a>(&self, index: usize, run: &'a dyn Run, moment: Moment) -> Look<'a> {
         let others = self.ledgers.iter().filter(|other| other.stage != self.ledgers[index].stage);
         let mut look = Look::at(run, moment, self.has_finished_jobs);
-        for Excused { anomaly, excuse, .. } in others.flat_map(|other| &other.excused) {
+        for Excused { anomaly, excuse } in others.flat_map(|other| &other.excused) {
+            // It says nothing about any request's work.
+            if *excuse == Excuse::StartUp {
+                continue;
+            }
             let notices = anomaly.notices.as_ref().map(|notices| notices.to_vec());
             for notice in notices.unwrap_or_else(|| vec![Notice::default()]) {
                 if !look.notices.contains(&notice) {
                     look.notices.push(notice);
                 }
             }
-            look.has_question |= matches!(excuse, Excuse::Guess(_));
+            look.has_doubt |= matches!(excuse, Excuse::Guess(_));
         }
         look
     }
 
-    /// Whether the checks of a stage could judge the run, and have asked no question.
+    /// Whether the checks of a stage could judge the run, and have excused nothing.
     pub fn has_cleared(&self, stage: Stage) -> bool {
         let mut own = self.ledgers.iter().filter(|ledger| ledger.stage == stage);
         self.has_judged(stage) && own.all(|ledger| ledger.excused.is_empty())
@@ -189,7 +193,7 @@ impl Driver {
     }
 
     /// A row that lagged behind its effect was waiting for a retry, and that has now been judged.
-    fn withdraw_settled_questions(&mut self) {
+    fn withdraw_settled_doubts(&mut self) {
         if self.ledgers.iter().any(|ledger| ledger.is_settled) {
             for ledger in self.ledgers.iter_mut().filter(|ledger| ledger.stage == Stage::Work) {
                 ledger.excused.retain(|excused| excused.excuse != Excuse::Guess(Doubt::Lagging));
@@ -248,21 +252,51 @@ impl Driver {
         })
     }
 
-    /// The failure of work that was excused, and is still missing after skipped time. A write that looked like the
-    /// record of a failure may only have postponed the work.
+    /// The failure of work that was excused, and is still unfinished after skipped time. A write that looked like the
+    /// record of a failure may only have postponed the work, and a job may have given up a row that waited for a person.
     pub fn postponed_failure(&mut self, run: &dyn Run) -> Option<Anomaly> {
-        let index = self.ledgers.iter().position(|ledger| ledger.lacks_write)?;
-        self.failures(index, run, Moment::Recovery).ok()?.into_iter().next()
+        let lacking = self.ledgers.iter().position(|ledger| ledger.lacks_write);
+        let lost = lacking.and_then(|index| self.failures(index, run, Moment::Recovery).ok());
+        lost.into_iter().flatten().next().or_else(|| self.abandoned_row(run))
+    }
+
+    /// The row that waited for a person after its effect had landed, and that no longer does. Any other change of it is
+    /// left to the outcomes, because rows may have expired by now.
+    fn abandoned_row(&mut self, run: &dyn Run) -> Option<Anomaly> {
+        let waiting_tables = |ledger: &Ledger| -> BTreeSet<String> {
+            let declared = ledger.excused.iter().filter(|one| one.excuse == Excuse::Declared);
+            declared.filter_map(|one| one.anomaly.evidence.table().map(Into::into)).collect()
+        };
+        let index = self.ledgers.iter().position(|ledger| !waiting_tables(ledger).is_empty())?;
+        let tables = waiting_tables(&self.ledgers[index]);
+        let look = self.look(index, run, Moment::Recovery);
+        let outcome = self.ledgers[index].check.judge(&look, run).ok()?;
+        outcome.anomalies.into_iter().find(|anomaly| {
+            anomaly.excuse.is_none()
+                && lags_behind_effect(anomaly)
+                && anomaly.evidence.table().is_some_and(|table| tables.contains(table))
+                && !run.is_known(anomaly)
+        })
+    }
+
+    /// Sends each retry that was refused as "in progress" once more, after all the skipped time. Returns the failure of
+    /// one that is still refused.
+    pub fn lasting_refusal(&mut self, run: &dyn Run) -> Result<Option<Anomaly>, Halt> {
+        let Some(index) = self.ledgers.iter().position(|ledger| ledger.is_refused) else {
+            return Ok(None);
+        };
+        let look = self.look(index, run, Moment::Recovery);
+        if !self.ledgers[index].check.prepare_last(&look)? {
+            return Ok(None);
+        }
+        Ok(self.failures(index, run, Moment::Recovery)?.into_iter().next())
     }
 
     /// The lost work that the run's failure has kept a check from looking for. It becomes the failure, once the first has
     /// been mended. Other differences are left to the late looks, because rows may have expired by now.
     pub fn overlooked_failure(&mut self, run: &dyn Run) -> Option<Anomaly> {
         let is_lost_work = |anomaly: &Anomaly| {
-            let has_row_behind = matches!(&anomaly.evidence, Evidence::Rows { violation, .. }
-                if violation.table.rows.iter().all(|row| row.own.is_some() && row.usual.is_some()));
-            anomaly.rule == DefaultRule::WorkFinishes.into()
-                || anomaly.rule == DefaultRule::EffectRecorded.into() && has_row_behind
+            anomaly.rule == DefaultRule::WorkFinishes.into() || lags_behind_effect(anomaly)
         };
         for index in self.of_stage(Stage::Work) {
             if self.ledgers[index].has_looked {
@@ -278,8 +312,8 @@ impl Driver {
         None
     }
 
-    /// Withdraws the questions about rows whose work has finished in skipped time, as after a long backoff.
-    pub fn review_questions(&mut self, run: &dyn Run) {
+    /// Withdraws the doubts about rows whose work has finished in skipped time, as after a long backoff.
+    pub fn review_doubts(&mut self, run: &dyn Run) {
         let may_finish = |excused: &Excused| {
             excused.excuse == Excuse::Guess(Doubt::FailedState) && excused.anomaly.cleanup.is_none()
         };
@@ -302,6 +336,14 @@ impl Driver {
 
     pub fn excused(&self) -> impl Iterator<Item = &Excused> {
         self.ledgers.iter().flat_map(|ledger| &ledger.excused)
+    }
+
+    /// The writes that only restarts have repeated.
+    pub fn start_up_writes(&self) -> impl Iterator<Item = &OutsideWrite> {
+        self.excused().filter_map(|Excused { anomaly, excuse }| match (&anomaly.evidence, excuse) {
+            (Evidence::Writes { pair, .. }, Excuse::StartUp) => Some(&pair[1]),
+            _ => None,
+        })
     }
 
     pub fn remarks(&self) -> impl Iterator<Item = &Remark> {
@@ -338,6 +380,7 @@ impl Ledger {
             excused: Vec::new(),
             lacks_write: false,
             is_settled: false,
+            is_refused: false,
             is_unsure: false,
             has_looked: false,
             checked_rules: BTreeSet::new(),
@@ -354,6 +397,7 @@ impl Ledger {
             self.excused.clear();
             self.lacks_write = outcome.anomalies.iter().any(lacks_write);
             self.is_settled = outcome.is_settled;
+            self.is_refused = outcome.is_refused;
             self.is_unsure = outcome.is_unsure;
         }
         // Only a run shows that there are rows or records, and so that their rules exist.
@@ -397,9 +441,7 @@ impl Ledger {
                 failures.push(anomaly);
                 continue;
             };
-            let site =
-                if let Excuse::Guess(_) = excuse { look.run.site_name(&anomaly) } else { None };
-            self.excused.push(Excused { anomaly, excuse, site });
+            self.excused.push(Excused { anomaly, excuse });
         }
         Ok(failures)
     }
@@ -410,4 +452,11 @@ fn lacks_write(anomaly: &Anomaly) -> bool {
     let is_owed = anomaly.rule == DefaultRule::WorkFinishes.into()
         && !matches!(anomaly.excuse, Some(Excuse::OtherResponse(_)));
     is_owed && matches!(anomaly.evidence, Evidence::Missing { .. } | Evidence::Write(_))
+}
+
+/// Whether a row that both runs have does not record its effect.
+fn lags_behind_effect(anomaly: &Anomaly) -> bool {
+    let Evidence::Rows { violation, .. } = &anomaly.evidence else { return false };
+    anomaly.rule == DefaultRule::EffectRecorded.into()
+        && violation.table.rows.iter().all(|row| row.own.is_some() && row.usual.is_some())
 }

@@ -4,12 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::anomaly::{Anomaly, Evidence, Excuse};
-use super::look::{Check, Look, Moment, Place};
+use super::look::{Check, Look, Moment, Place, Run};
 use super::matched::Matched;
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
 use super::references::{Reference, References, Seed};
 use super::rule::DefaultRule;
+use super::start_up;
 use crate::alignment::Alignment;
 use crate::baseline::Baseline;
 use crate::history::History;
@@ -49,7 +50,7 @@ impl Check for Effects {
             data_result = Comparison { look, references, run, baseline }.add_to(&mut outcome);
         } else {
             let mut duplicates = duplicates::violations(run, &baseline);
-            // A question describes a run with faults.
+            // A doubt describes a run with faults.
             duplicates.retain(|violation| violation.doubt.is_none());
             outcome.anomalies.extend(duplicates.into_iter().map(anomaly));
         }
@@ -77,6 +78,13 @@ impl Check for Effects {
             }
         }
         Ok(outcome)
+    }
+
+    fn excuse(&self, anomaly: &Anomaly, run: &dyn Run) -> Option<Excuse> {
+        let Evidence::Writes { breach: Breach::Repeated { .. }, pair } = &anomaly.evidence else {
+            return None;
+        };
+        start_up::is_once_per_boot(&pair[1], &run.history(), run).then_some(Excuse::StartUp)
     }
 }
 

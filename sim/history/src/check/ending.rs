@@ -16,7 +16,8 @@ use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::comparison::is_generated;
 use crate::history::History;
-use crate::outcome::{Client, Comparer, Difference, Found, Kind, Outcome};
+use crate::outcome::{Change, Client, Comparer, Difference, Found, Gap, Kind, Outcome};
+use crate::outside::OutsideWrite;
 use crate::rules::{copies, retries};
 use crate::snapshot::{Collection, CollectionKind};
 
@@ -28,6 +29,8 @@ pub struct Ending<'a> {
     /// Whether it has skipped time since.
     pub has_looked_ahead: bool,
     pub race: Option<&'a Race>,
+    /// The writes that each boot makes, and that restarts have repeated.
+    pub start_up_writes: Vec<&'a OutsideWrite>,
 }
 
 /// A reference with which a run may end.
@@ -48,7 +51,6 @@ impl Allowed {
 type Visitor<'a> = &'a mut dyn FnMut(Allowed) -> bool;
 
 impl Ending<'_> {
-    /// A run that has no reference has none. Its checks have said so.
     pub fn outcomes(&self) -> Vec<Outcome> {
         let baseline = &*self.run.baseline();
         if baseline.runs.is_empty() {
@@ -64,25 +66,30 @@ impl Ending<'_> {
             if self.settled.is_none() {
                 found.remove_expiring();
             }
+            for write in &self.start_up_writes {
+                found.remove_duplicates_of(write);
+            }
             found
         };
-        let (mut all, mut has_equal) = (Vec::new(), false);
+        let (mut all, mut latest) = (Vec::new(), None);
         let mut visit = |allowed: Allowed| {
-            has_equal = compare(&first, &allowed, &Found::default()).is_empty();
+            let found = latest.insert(compare(&first, &allowed, &Found::default()));
             all.push(allowed);
-            has_equal
+            found.is_empty()
         };
         let is_complete = match self.race {
             Some(race) => self.visit_orders(race, &first, &mut visit),
             None => self.visit_references(&first, baseline, &mut visit),
         };
-        let nearest = if has_equal {
-            all.last().map(|allowed| (allowed, BTreeSet::new()))
-        } else if is_complete == Some(true) {
-            let drift = self.drift(&comparer);
-            self.nearest(&first, &all, |run, allowed| compare(run, allowed, &drift))
-        } else {
-            None
+        let unchecked = |gap| vec![Outcome::of_check("", "", Change::Unchecked(gap))];
+        let nearest = match (latest.filter(Found::is_empty), is_complete) {
+            (Some(equal), _) if equal.is_final() => all.last().map(|one| (one, BTreeSet::new())),
+            (Some(_), _) | (None, Some(true)) => {
+                let drift = self.drift(&comparer);
+                self.nearest(&first, &all, |run, allowed| compare(run, allowed, &drift))
+            }
+            (None, Some(false)) => return unchecked(Gap::UncertainRequests),
+            (None, None) => return unchecked(Gap::NoReference),
         };
         let Some((allowed, differences)) = nearest else { return Vec::new() };
         let mut outcomes = vec![Outcome { client: allowed.client, differences }];
@@ -137,7 +144,7 @@ impl Ending<'_> {
         compare: impl Fn(&History, &Allowed) -> Found,
     ) -> Option<(&'a Allowed, BTreeSet<Difference>)> {
         let early: Vec<_> = references.iter().map(|allowed| compare(first, allowed)).collect();
-        let is_open = self.settled.is_some() && !early.iter().any(Found::is_empty);
+        let is_open = self.settled.is_some() && !early.iter().any(Found::is_final);
         let late = if is_open { self.read_again() } else { None };
         let all = references.iter().zip(early).map(|(allowed, early)| {
             (allowed, early.after(late.as_ref().map(|late| compare(late, allowed)).as_ref()))
@@ -177,7 +184,10 @@ impl Ending<'_> {
         let matched =
             |seed, bound| self.run.get(Reference::SameRequests { seed, run, baseline, bound });
         let mut seed = Seed::Shared;
-        let mut most = matched(seed, Bound::Most)?;
+        let Some(mut most) = matched(seed, Bound::Most) else {
+            visit(Allowed::new(self.run.get(Reference::Whole(seed))?, Client::Unmatched));
+            return Some(true);
+        };
         if draws_other_values(run, &most) {
             seed = Seed::Own { until: None };
             most = matched(seed, Bound::Most)?;

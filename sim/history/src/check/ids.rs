@@ -63,10 +63,6 @@ impl Ids {
         outcome: &mut Outcome,
     ) -> Vec<IdViolation> {
         let has_faults = look.status.has_faults;
-        // One note is enough, and the run without faults gives it.
-        if !self.has_destination && has_faults {
-            return Vec::new();
-        }
         let mut violations = changed::violations(links, usual, has_faults);
         let mut has_refusal = changed::has_refusal(links);
         if violations.iter().all(|violation| violation.doubt.is_some()) && probe::applies(links) {
@@ -165,7 +161,7 @@ fn anomaly(violation: IdViolation, look: &Look<'_>) -> Anomaly {
     };
     let is_exact = look.settings.is_exact(Place::Records(&violation.pair[1].receiver.role));
     let excuse = violation.doubt.filter(|_| !is_exact).map(Excuse::Guess);
-    // A question about an id excuses no missing work.
+    // A doubt about an id excuses no missing work.
     Anomaly { may_be_mended: false, ..Anomaly::new(rule, Evidence::Ids(violation.into()), excuse) }
         .with_notices(Vec::new)
 }

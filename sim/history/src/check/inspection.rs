@@ -12,7 +12,7 @@ pub(super) struct Inspection;
 impl Check for Inspection {
     fn judge(&mut self, look: &Look<'_>, _: &dyn References) -> Result<Outcome, Halt> {
         let mut complaints = look.run.inspect()?;
-        // A question describes a run with faults.
+        // A doubt describes a run with faults.
         complaints.retain(|complaint| complaint.guess.is_none() || look.is_compared());
         let anomalies = complaints.into_iter().map(|complaint| anomaly(complaint, look)).collect();
         Ok(Outcome { anomalies, ..Outcome::default() })
@@ -26,7 +26,7 @@ fn anomaly(
     let (evidence, excuse) = match guess {
         None => (Evidence::Inspection { explanation, remedies }, None),
         Some((doubt, write)) => {
-            // Only the user's own route answers the question. A built-in provider declares its effects too.
+            // Only the user's own route settles the doubt. A built-in provider declares its effects too.
             let is_denied = is_declared_effect(&write) && write.write.route.is_some();
             let excuse = (!is_denied).then_some(Excuse::Guess(doubt));
             (Evidence::InspectedWrite { write, explanation, remedies }, excuse)
@@ -37,6 +37,6 @@ fn anomaly(
         may_be_mended: look.status.has_jobs && look.status.has_faults,
         ..Anomaly::new(RuleId::Named(rule), evidence, excuse)
     }
-    // No work has failed, so the question excuses nothing in later checks.
+    // No work has failed, so the doubt excuses nothing in later checks.
     .with_notices(Vec::new)
 }

@@ -27,11 +27,16 @@ pub trait Check {
         Ok(())
     }
 
+    /// Sends refused requests once more, after all the skipped time. Returns whether there were any.
+    fn prepare_last(&mut self, _: &Look<'_>) -> Result<bool, Halt> {
+        Ok(false)
+    }
+
     /// Returns every difference, with its excuse if that is evident.
     fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt>;
 
-    /// Returns an excuse that costs a run. The driver asks only before it would fail or ask a question.
-    fn excuse(&self, _: &Anomaly, _: &dyn References) -> Option<Excuse> {
+    /// Returns an excuse that costs a run. The driver asks only before it would fail or have a doubt.
+    fn excuse(&self, _: &Anomaly, _: &dyn Run) -> Option<Excuse> {
         None
     }
 }
@@ -85,9 +90,6 @@ pub trait Run: References {
 
     /// Whether the system lists an anomaly as a known failure.
     fn is_known(&self, anomaly: &Anomaly) -> bool;
-
-    /// The site of a known failure that would accept an anomaly.
-    fn site_name(&self, anomaly: &Anomaly) -> Option<String>;
 }
 
 /// A stand-in by its name, or a table by its store's role and its name.
@@ -189,8 +191,8 @@ pub struct Look<'a> {
     pub(super) has_finished_jobs: bool,
     /// The works that checks of other stages have excused, or have asked about.
     pub(super) notices: Vec<Notice>,
-    /// Whether one of those has a question, so that the run needs no further one.
-    pub(super) has_question: bool,
+    /// Whether one of those has a doubt, so that the run needs no further one.
+    pub(super) has_doubt: bool,
     rows: OnceCell<Option<ReadRows>>,
     state: OnceCell<Option<Arc<History>>>,
 }
@@ -206,7 +208,7 @@ impl<'a> Look<'a> {
             seed: Seed::Shared,
             has_finished_jobs,
             notices: Vec::new(),
-            has_question: false,
+            has_doubt: false,
             rows: OnceCell::new(),
             state: OnceCell::new(),
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::anomaly::{Anomaly, Evidence, Excuse, Stopped};
-use super::look::{Check, Look, Moment, Place};
+use super::look::{Check, Look, Moment, Place, Run};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome};
 use super::references::{Reference, References, Seed, cancellation, stoppage, without};
@@ -46,7 +46,7 @@ impl Check for LostWork {
         Ok(Outcome { confirmation, ..Outcome::of([RULE], anomalies) })
     }
 
-    fn excuse(&self, anomaly: &Anomaly, references: &dyn References) -> Option<Excuse> {
+    fn excuse(&self, anomaly: &Anomaly, references: &dyn Run) -> Option<Excuse> {
         let Evidence::Missing { stopped, .. } = &anomaly.evidence else { return None };
         cancellation(stopped, references)
     }

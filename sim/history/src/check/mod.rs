@@ -1,7 +1,7 @@
 //! The check loop: what is compared with fault-free runs, and what becomes of each difference.
 //!
 //! A [`Check`] compares one [`Look`] at a run with its [`References`], and returns each difference as an [`Anomaly`].
-//! The [`Driver`] alone waits, confirms an anomaly with the run's own seed, and makes it a failure, a question or a note.
+//! The [`Driver`] alone waits, confirms an anomaly with the run's own seed, and makes it a failure, a doubt or a note.
 //!
 //! For example, a worker is killed before it sends a report. `LostWork` finds the missing write. The driver gives the
 //! run its settle timeout, and looks again. The write is also missing beside a fault-free run of the same seed, and has no
@@ -32,6 +32,7 @@ mod row_references;
 mod rows;
 mod rule;
 mod same_result;
+mod start_up;
 mod state;
 mod state_references;
 mod table;

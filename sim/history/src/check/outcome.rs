@@ -21,6 +21,8 @@ pub struct Outcome {
     pub(super) confirmation: Option<Seed>,
     /// Whether it has shown what a retry makes of the rows that lagged behind their effects.
     pub(super) is_settled: bool,
+    /// Whether a conflict that no reference has keeps a retry from doing its work.
+    pub(super) is_refused: bool,
     /// Whether a check without rules of its own could not judge the run.
     pub(super) is_unsure: bool,
 }

@@ -39,6 +39,8 @@ pub enum Reference<'a> {
     /// The reference `plain`, whose servers receive none of the clients' calls with these indices. They are the last
     /// that write.
     Until { plain: &'a Arc<History>, denied: &'a [usize] },
+    /// The shared reference, at whose `end` a host is killed and starts again.
+    Restarted { host: &'a str, end: Duration },
     /// The shared reference, with its rows at about the run's present time.
     Prolonged,
     /// The reference `plain` just before the run's present time. It exists only if `plain` lacks a part of the workload,

@@ -8,7 +8,8 @@
 //! | Late | Did nothing | Did everything, after the client's other requests |
 //! | Twice, unless it is [the same request](copies) | Did everything | Counted as a second request |
 //!
-//! A retry may also be refused while nothing is done, unless the same request is refused as a duplicate. Otherwise the other checks' rules say
+//! A retry may also be refused while nothing is done, unless the same request is refused as a duplicate. One that is refused
+//! as "in progress" is sent again after the look-ahead, and must then be accepted. Otherwise the other checks' rules say
 //! how the run differs from the nearest reference, in the tables and routes that the request changes.
 
 use std::collections::BTreeSet;
@@ -16,7 +17,7 @@ use std::sync::Arc;
 
 use super::ageing::ageing;
 use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Retried};
-use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
+use super::look::{Check, Look, Moment, Place, Run, SHORT_WAIT};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
 use super::references::{Reference, References, Seed, count_once};
@@ -45,6 +46,8 @@ const MIXED_REQUESTS_MAX: usize = 4;
 pub(super) struct Retry {
     /// `None` until some write is sent again.
     failed: Option<Failed>,
+    /// Whether they have been sent a last time, after all the skipped time.
+    is_last: bool,
 }
 
 /// The writes that a client saw fail.
@@ -86,15 +89,37 @@ impl Check for Retry {
         if is_first || has_repeated { look.run.wait(SHORT_WAIT) } else { Ok(()) }
     }
 
+    fn prepare_last(&mut self, look: &Look<'_>) -> Result<bool, Halt> {
+        let Some(failed) = self.failed.as_ref().filter(|failed| failed.cleanup.is_none()) else {
+            return Ok(false);
+        };
+        let run = look.run.history();
+        let mut calls = failed.calls.clone();
+        calls.retain(|call| {
+            let latest = retries::latest(&run, &[&run.operations[*call]]);
+            latest.is_some_and(|latest| retries::is_in_progress(&run, latest[0]))
+        });
+        self.is_last = !calls.is_empty();
+        if self.is_last {
+            look.run.send_again(&calls)?;
+            // A server may first have to replace a dead connection.
+            repeat_refused(look, &calls, false)?;
+            look.run.wait(SHORT_WAIT)?;
+        }
+        Ok(self.is_last)
+    }
+
     fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt> {
         let Some(failed) = &self.failed else { return Ok(Outcome::default()) };
         if !look.status.has_rows && !look.status.has_stand_ins {
             return Ok(Outcome::default());
         }
         let result = match &failed.cleanup {
-            None => Comparison::of(failed, look, references),
+            None => Comparison::of(failed, look, references, self.is_last),
             Some(cleanup) => match look.before(cleanup, &failed.calls) {
-                Some((earlier, references)) => Comparison::of(failed, &earlier, &*references),
+                Some((earlier, references)) => {
+                    Comparison::of(failed, &earlier, &*references, false)
+                }
                 None => Err(NotJudged::NoReference),
             },
         };
@@ -108,7 +133,7 @@ impl Check for Retry {
         })
     }
 
-    fn excuse(&self, anomaly: &Anomaly, references: &dyn References) -> Option<Excuse> {
+    fn excuse(&self, anomaly: &Anomaly, references: &dyn Run) -> Option<Excuse> {
         // The requests of a repetition that stops early are not those of this run.
         let is_whole = anomaly.cleanup.is_none();
         is_whole.then(|| lost_work::LostWork.excuse(anomaly, references))?
@@ -171,6 +196,7 @@ impl Comparison<'_> {
         failed: &Failed,
         look: &Look<'_>,
         references: &dyn References,
+        is_last: bool,
     ) -> Result<Outcome, NotJudged> {
         let baseline = &*references.baseline();
         let run = &if look.status.has_rows {
@@ -209,10 +235,13 @@ impl Comparison<'_> {
         }
         let answer = resent.answer(&retries, twice, late);
         let has_done_nothing = retries::has_done_nothing(run, [least, once], baseline);
+        let is_refused = answer == Answer::Conflict && has_done_nothing;
         // Rows that an attempt has only added are harmless, unless they are why the retry is refused.
         match answer {
             Answer::Refused | Answer::Unusable if has_done_nothing => return settled,
-            Answer::Conflict if is_right(least) => return settled,
+            Answer::Conflict if !is_last && is_right(least) => {
+                return Ok(Outcome { is_settled: true, is_refused, ..Outcome::default() });
+            }
             Answer::AlreadyDone if !counts_once && is_right(least) => return settled,
             Answer::Unusable => return Err(NotJudged::Unanswered),
             Answer::Accepted | Answer::AlreadyDone | Answer::Conflict | Answer::Refused => {}
@@ -259,8 +288,14 @@ impl Comparison<'_> {
             Comparison { failed, look, references, baseline, run, least, tables, counts_once };
         let mut anomalies =
             comparison.against_nearest(&resent.allowed(twice, late, counts_once))?;
-        if answer == Answer::Conflict && has_done_nothing {
-            anomalies.retain_mut(|anomaly| comparison.ask_about_conflict(anomaly));
+        match (is_refused, is_last) {
+            (true, false) => anomalies.retain_mut(|anomaly| comparison.doubt_conflict(anomaly)),
+            (true, true) => anomalies.iter_mut().for_each(|anomaly| comparison.call_lost(anomaly)),
+            // Rows may have expired by now, so the outcomes show any other difference.
+            (false, true) => {
+                anomalies.retain(|one| matches!(one.evidence, Evidence::Writes { .. }))
+            }
+            (false, false) => {}
         }
         let account = Arc::new(comparison.account(&retries));
         for anomaly in &mut anomalies {
@@ -271,7 +306,7 @@ impl Comparison<'_> {
             anomaly.cleanup = failed.cleanup.as_ref().map(|cleanup| cleanup.label().into());
         }
         let confirmation = (look.moment != Moment::Early).then_some(Seed::Own { until: None });
-        Ok(Outcome { anomalies, confirmation, is_settled: true, ..Outcome::default() })
+        Ok(Outcome { anomalies, confirmation, is_settled: true, is_refused, ..Outcome::default() })
     }
 
     /// The differences from the reference that explains the run best.
@@ -396,15 +431,27 @@ impl Comparison<'_> {
         Anomaly::new(DefaultRule::EffectRecorded, evidence, None)
     }
 
-    /// A lock may last for longer than the user waits, so the rows that block a retry raise a question. Returns whether the
-    /// anomaly is about rows.
-    fn ask_about_conflict(&self, anomaly: &mut Anomaly) -> bool {
+    /// A lock may last for longer than the user waits, so the rows that block a retry are in doubt until the last one.
+    /// Returns whether the anomaly is about rows.
+    fn doubt_conflict(&self, anomaly: &mut Anomaly) -> bool {
         let Evidence::Rows { violation, .. } = &anomaly.evidence else { return false };
         let place = Place::Table(&violation.table.role, &violation.table.path);
         if anomaly.excuse.is_none() && !self.look.settings.is_exact(place) {
             anomaly.excuse = Some(Excuse::Guess(rules::Doubt::Conflict));
         }
         true
+    }
+
+    /// A retry that is still refused after all the skipped time can never finish, whatever its rows are called.
+    fn call_lost(&self, anomaly: &mut Anomaly) {
+        if let Evidence::Rows { violation, .. } = &anomaly.evidence
+            && let place = Place::Table(&violation.table.role, &violation.table.path)
+            && self.look.settings.has_rule(DefaultRule::WorkFinishes, place)
+            && anomaly.is_suspect()
+        {
+            anomaly.rule = DefaultRule::WorkFinishes.into();
+            anomaly.excuse = None;
+        }
     }
 
     /// Work that no server has acknowledged is not owed, but must not stay half made.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::ageing::ageing;
 use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Stopped};
-use super::look::{Check, Look, Moment, Place, ReadRows};
+use super::look::{Check, Look, Moment, Place, ReadRows, Run};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
 use super::references::{Reference, References, Seed, cancellation, stoppage, without};
@@ -55,13 +55,13 @@ impl Check for Rows {
         };
         let anomalies =
             if is_compared { self.compare(look, references, &mut remarks) } else { Ok(Vec::new()) };
-        // An early look yields only questions, and late damage is confirmed by runs that skip less time.
+        // An early look yields only doubts, and late damage is confirmed by runs that skip less time.
         let is_final = matches!(look.moment, Moment::Deadline | Moment::Recovery);
         let confirmation = is_final.then_some(Seed::Own { until: None });
         Ok(Outcome { remarks, confirmation, ..Outcome::of(rules, anomalies) })
     }
 
-    fn excuse(&self, anomaly: &Anomaly, references: &dyn References) -> Option<Excuse> {
+    fn excuse(&self, anomaly: &Anomaly, references: &dyn Run) -> Option<Excuse> {
         let Evidence::Rows { stopped, .. } = &anomaly.evidence else { return None };
         cancellation(stopped.as_ref()?, references)
     }
@@ -169,7 +169,7 @@ fn judge(
         .ok_or(NotJudged::UnreadRows)
 }
 
-/// The questions about rows that every fault-free run has, in tables where others depend on the order of the clients.
+/// The doubts about rows that every fault-free run has, in tables where others depend on the order of the clients.
 fn absences(
     run: &History,
     bounds: Bounds<'_>,
@@ -290,7 +290,7 @@ impl Comparison<'_> {
             matches!(&anomaly.evidence,
             Evidence::Rows { violation, .. } if matches!(violation.breach, RowBreach::Unfinished(_)))
         };
-        // A failure or a question about the stopped work needs no second one.
+        // A failure or a doubt about the stopped work needs no second one.
         let is_reported = anomalies.iter().any(|anomaly| {
             anomaly.excuse.is_none() || anomaly.is_suspect() && is_about_stop(anomaly)
         });
@@ -352,7 +352,7 @@ impl Comparison<'_> {
         let baseline = &self.references.baseline();
         let reference = self.compared.least();
         let mut notices = if owed.is_empty() {
-            // No question is asked about an unknown state unless work has stopped, so that excuses nothing.
+            // No doubt is raised about an unknown state unless work has stopped, so that excuses nothing.
             let (notices, has_ended_row) = given_up::notices(run, reference, baseline);
             if has_ended_row { notices } else { Vec::new() }
         } else {
@@ -385,8 +385,8 @@ impl Comparison<'_> {
         if stopped.is_empty() || self.compared.bounds().least.is_some() {
             return None;
         }
-        let questions = uncovered::hidden_texts(stopped, judge, &self.references.baseline());
-        questions.into_iter().find(|violation| self.has_rule(violation))
+        let doubts = uncovered::hidden_texts(stopped, judge, &self.references.baseline());
+        doubts.into_iter().find(|violation| self.has_rule(violation))
     }
 
     fn anomaly_of_doubled(&self, doubled: Doubled) -> Anomaly {

@@ -152,7 +152,7 @@ impl FinalState {
                 is_race: self.race.is_some(),
                 counts_once: chosen.counts_once,
                 notices: &look.notices,
-                has_question: look.has_question,
+                has_doubt: look.has_doubt,
                 experiment: &|calls| without(reference, calls, references),
                 has_clock_step: look.status.has_clock_step,
             };
@@ -171,10 +171,10 @@ impl FinalState {
                 // One cause shows in several reads and keys.
                 _ if anomalies.iter().any(Anomaly::is_suspect) => break,
                 Weight::Note => Some(Excuse::RecordedState),
-                Weight::Question if !look.settings.is_exact(place) => {
+                Weight::Doubt if !look.settings.is_exact(place) => {
                     Some(Excuse::Guess(self.doubt(&violation)))
                 }
-                Weight::Question | Weight::Failure => None,
+                Weight::Doubt | Weight::Failure => None,
             };
             let reference = Arc::clone(reference);
             let compared = if violation.is_against_experiment {
@@ -192,7 +192,7 @@ impl FinalState {
                 ..Anomaly::new(rule, evidence, excuse)
             });
         }
-        let is_reported = look.has_question || anomalies.iter().any(Anomaly::is_suspect);
+        let is_reported = look.has_doubt || anomalies.iter().any(Anomaly::is_suspect);
         if !is_reported && self.race.is_none() && compared == Compared::SameRequests {
             anomalies.extend(offset_row(run, reference, look, references));
         }
@@ -236,7 +236,7 @@ impl FinalState {
     }
 }
 
-/// A question about a row's total that may end as usual only by a doubled amount. The check of rows has not seen the
+/// A doubt about a row's total that may end as usual only by a doubled amount. The check of rows has not seen the
 /// failures that are recorded in other stores.
 fn offset_row(
     run: &History,

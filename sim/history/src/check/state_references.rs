@@ -94,7 +94,7 @@ impl StateReferences {
                     && !state::differences(usual[0], usual[1], baseline).is_empty()
             }
         };
-        let weight_max = if is_doubtful { Weight::Question } else { Weight::Failure };
+        let weight_max = if is_doubtful { Weight::Doubt } else { Weight::Failure };
         Ok(Some(Self { weight_max, ..Self::among(all) }))
     }
 
@@ -212,8 +212,7 @@ impl StateReferences {
             all.retain(|(reference, _)| has_effects(reference));
         }
         // A lock may last for longer than the user waits.
-        let weight_max =
-            if answer == Answer::Conflict { Weight::Question } else { Weight::Failure };
+        let weight_max = if answer == Answer::Conflict { Weight::Doubt } else { Weight::Failure };
         Ok(Some(Self { all, least: None, undone, retry, counts_once, weight_max }))
     }
 }

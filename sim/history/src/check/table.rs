@@ -91,7 +91,7 @@ pub enum Stage {
 
 pub(super) struct Schedule {
     pub(super) waits: &'static [u32],
-    /// Whether any suspect anomaly gets these waits. Otherwise a known failure or a question gets none.
+    /// Whether any suspect anomaly gets these waits. Otherwise a known failure or a doubt gets none.
     pub(super) waits_for_suspects: bool,
     pub(super) if_halted: IfHalted,
 }

@@ -3,13 +3,16 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::contents::{Contents, Entries, Entry, Fields, Reading, Scope, collection_of};
+use super::contents::{
+    Contents, Entries, Entry, Fields, Reading, Scope, collection_of, collection_of_effect,
+};
 use super::description;
 use super::difference::{Change, Difference, Times};
 use super::pairing::{Pair, Pairing};
 use super::precision::Usual;
 use crate::baseline::Baseline;
 use crate::history::History;
+use crate::outside::OutsideWrite;
 use crate::rows::Table;
 use crate::rows::layout::issued_ids;
 use crate::rows::mask::{Noise, id_of};
@@ -34,6 +37,8 @@ pub(crate) struct Found {
     scope: Scope,
     /// The collections with a key that expires.
     expiring: BTreeSet<Collection>,
+    /// Those with an item that has a declared state. A job may change it in skipped time.
+    declared: BTreeSet<Collection>,
     /// The outlines of the items that only one of the runs has.
     unpaired: BTreeMap<Collection, BTreeSet<Fields>>,
 }
@@ -43,17 +48,25 @@ impl Found {
         self.collections.is_empty()
     }
 
+    /// Whether the runs need not be compared again after the look-ahead.
+    pub(crate) fn is_final(&self) -> bool {
+        self.is_empty() && self.declared.is_empty()
+    }
+
     pub(crate) fn differences(&self) -> BTreeSet<Difference> {
         self.after(None)
     }
 
     /// The differences that last, if the same runs have been compared again after the look-ahead.
     ///
-    /// The reference has not aged, so only a collection that has differed before counts then, and no new kind of item. One
+    /// The reference has not aged, so only a collection that has differed or had a declared state counts then, and no new kind of item. One
     /// that has expired or cannot be read by then keeps its earlier differences.
     pub(crate) fn after(&self, late: Option<&Self>) -> BTreeSet<Difference> {
         let mut differences = BTreeSet::new();
-        for (collection, early) in &self.collections {
+        let none = Counts::new();
+        let open: BTreeSet<_> = self.collections.keys().chain(&self.declared).collect();
+        for collection in open {
+            let early = self.collections.get(collection).unwrap_or(&none);
             let is_comparable =
                 |late: &&Self| late.scope.covers(collection) && !self.expiring.contains(collection);
             let counts = late.filter(is_comparable).map(|late| late.collections.get(collection));
@@ -68,6 +81,17 @@ impl Found {
             }
         }
         differences
+    }
+
+    /// Leaves out the further copies of the effects on a write's route.
+    pub(crate) fn remove_duplicates_of(&mut self, write: &OutsideWrite) {
+        let route = collection_of_effect(write);
+        if let Some(counts) = self.collections.get_mut(&route) {
+            counts.retain(|difference, _| difference.change != Change::Duplicate);
+            if counts.is_empty() {
+                self.collections.remove(&route);
+            }
+        }
     }
 
     /// Leaves out what may have expired, for a run that was first compared after the look-ahead.
@@ -118,7 +142,6 @@ impl<'a> Comparer<'a> {
             |history: &History| history.state.as_ref().map(|state| state.redis_replicas.clone());
         let has_failed_over = replicas(run) != replicas(reference);
         let claims = Claims { comparer: self, runs: [run, reference], cells: OnceCell::new() };
-        let mut has_declared_item = false;
         let names: BTreeSet<_> = own.collections.keys().chain(usual.collections.keys()).collect();
         for collection in names {
             let sides =
@@ -157,7 +180,9 @@ impl<'a> Comparer<'a> {
             found
                 .unpaired
                 .insert(collection.clone(), unpaired.map(|entry| entry.outline()).collect());
-            has_declared_item |= pairing.remove_declared();
+            if pairing.remove_declared() {
+                found.declared.insert(collection.clone());
+            }
             let comparison = CollectionComparison {
                 collection,
                 precision,
@@ -177,6 +202,7 @@ impl<'a> Comparer<'a> {
             }
             found.collections.insert(collection.clone(), counts);
         }
+        let has_declared_item = !found.declared.is_empty();
         found.collections.retain(|_, counts| {
             // Work that has failed for good is missing by definition.
             counts

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use holdover_events::event::EventKind;
 use serde::{Deserialize, Serialize};
 
+use crate::rules::Doubt;
 use crate::snapshot::{Collection, CollectionKind};
 use crate::state::Source;
 
@@ -30,6 +32,8 @@ pub enum Client {
     SentTwice,
     /// Two requests have raced. The reference has them in sequence.
     Raced,
+    /// No fault-free run has their requests, as after a login that only an error causes. The reference has the whole workload.
+    Unmatched,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -87,10 +91,41 @@ pub enum Change {
     Higher,
     Lower,
     Replaced,
-    /// Only a guess makes the run right, although it ends as its reference.
-    InQuestion,
+    /// Only this guess makes the run right.
+    InDoubt(Doubt),
+    Unchecked(Gap),
+}
+
+/// The reason why a run, or a part of a system, could not be checked.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Gap {
+    /// A fault-free run that the comparison needs has failed.
+    NoReference,
+    /// Several of its requests may or may not have been carried out, and no reference has each combination.
+    UncertainRequests,
     /// Nothing shows what a replaced worker's late request has changed.
-    NotJudged,
+    LateWrite,
+    /// The rest are about a whole sweep. No run could have broken a rule.
+    NoWitness,
+    MissingReceipt(EventKind),
+    /// A stand-in has got a request that only a real server can answer.
+    NeedsServer,
+    /// A stand-in has got none.
+    NoRequest,
+    /// A `static` outlives its run.
+    SurvivingState,
+    /// A test fails without faults.
+    FailingTest,
+    FailedReading,
+    /// The workload writes to a store that is never read.
+    UnreadStore,
+    /// A client does the application's work itself.
+    InProcess,
+    NoAcceptedWebhook,
+    /// A server has handled the two requests of a race in sequence.
+    SerialServer,
+    UnpaidCheckout,
 }
 
 /// The number of items that have a difference.
@@ -121,8 +156,25 @@ impl Times {
 impl Outcome {
     /// That of a check which could not decide about some data or some request of a host.
     pub fn of_check(host: &str, subject: &str, change: Change) -> Self {
-        let difference = Difference::whole(Kind::Check, host, subject, change);
-        Self { client: Client::SawSuccess, differences: BTreeSet::from([difference]) }
+        Self::of_checks(host, [subject], change)
+    }
+
+    pub fn of_checks<'a>(
+        host: &str,
+        subjects: impl IntoIterator<Item = &'a str>,
+        change: Change,
+    ) -> Self {
+        let of = |subject| Difference::whole(Kind::Check, host, subject, change);
+        Self { client: Client::SawSuccess, differences: subjects.into_iter().map(of).collect() }
+    }
+
+    /// Whether the comparison has found it.
+    pub fn is_of_data(&self) -> bool {
+        self.differences.iter().any(|one| one.kind != Kind::Check)
+    }
+
+    pub fn is_in_doubt(&self) -> bool {
+        self.differences.iter().any(|one| matches!(one.change, Change::InDoubt(_)))
     }
 }
 

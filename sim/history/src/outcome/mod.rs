@@ -21,4 +21,4 @@ pub(crate) mod precision;
 mod tests;
 
 pub(crate) use comparison::{Comparer, Found};
-pub use difference::{Change, Client, Difference, Kind, Outcome, Times};
+pub use difference::{Change, Client, Difference, Gap, Kind, Outcome, Times};

@@ -236,3 +236,14 @@ fn no_name_of_a_table_column_or_value_hides_a_difference_in_any_store() {
         assert_eq!(of_row, of_key, "{seed}");
     }
 }
+
+#[test]
+fn a_row_with_a_declared_state_is_compared_again_after_the_look_ahead() {
+    let refunds = |state: &str| tables(&format!("refunds: id state, 1 {state}"));
+    let usual = baseline([refunds("completed"), refunds("completed")]);
+    let early = compare(&refunds("review"), &usual);
+    assert!(early.is_empty() && !early.is_final());
+    let after = |state| words(early.after(Some(&compare(&refunds(state), &usual))));
+    assert_eq!(["review", "completed"].map(after), ["", ""]);
+    assert_eq!(after("void"), "refunds.state Replaced void completed");
+}

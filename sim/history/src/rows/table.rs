@@ -150,7 +150,7 @@ pub(crate) fn bare_name(table: &str) -> String {
 
 /// Whether a table is named as if it only described other work, as `audit_log` and `wp_postmeta` are.
 ///
-/// This guess orders the search. By itself it changes no verdict, and with other evidence it only raises a question.
+/// This guess orders the search. By itself it changes no verdict, and with other evidence it only raises a doubt.
 pub fn suggests_log(table: &str) -> bool {
     let name = table.rsplit('.').next().unwrap_or_default();
     // Some libraries join the words of a name.

@@ -138,7 +138,7 @@ pub(crate) fn has_second_request(history: &History) -> bool {
 /// The fields that end as in no reference.
 #[derive(Default)]
 pub struct Differences<'a> {
-    /// Those that break the rule, or raise a question.
+    /// Those that break the rule, or raise a doubt.
     pub violations: Vec<Violation<'a>>,
     /// The last writes of those that have a word which no reference writes, such as `failed`.
     pub recorded: Vec<&'a OutsideWrite>,
@@ -246,7 +246,7 @@ impl<'a> Differences<'a> {
             self.violations.push(Violation::certain(breach, pair));
         } else if field.writes.len() >= model.writes.len() {
             let violation = Violation::doubtful(breach, pair, Doubt::Bookkeeping);
-            // A route that is declared repeatable has answered the question.
+            // A route that is declared repeatable has settled the doubt.
             if violation.doubt.is_none() || last.write.basis != Basis::Declared {
                 self.violations.push(violation);
             }

@@ -4,7 +4,7 @@
 //! For example, an order of 30 cents makes two `INCRBY`s, and the total is 160 instead of 130.
 //!
 //! If failed work lacks its own write to that number, the two may offset each other. The number is then compared with the
-//! reference that lacks the failed request. If nothing shows whose the writes are, an exact offset raises a question.
+//! reference that lacks the failed request. If nothing shows whose the writes are, an exact offset raises a doubt.
 
 use std::cell::LazyCell;
 

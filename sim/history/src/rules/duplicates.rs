@@ -1,7 +1,7 @@
 //! The rule `effect-once`, for the duplicates that need no fault.
 //!
 //! References can have the bug, as when two workers both move a job that is due. If fault-free runs have one or two equal
-//! effects for one request, the second is a duplicate in any run. If two hosts always make the effect, that is a question.
+//! effects for one request, the second is a duplicate in any run. If two hosts always make the effect, that is a doubt.
 //! A reference that lacks the effect, because its clients start after a scheduled job, counts for neither.
 //!
 //! A periodic write also has no fixed number. Unlike a duplicate, it precedes the first request or goes on to the end.

@@ -5,7 +5,7 @@
 //! its successor. The reference stores `clean`, but that does not show that `infected` is wrong.
 //!
 //! Only a value that copies the answer's words is recognised. Equal words may be chance, and a read may consume
-//! something, so it still raises a question.
+//! something, so it still raises a doubt.
 
 use std::collections::{BTreeMap, BTreeSet};
 

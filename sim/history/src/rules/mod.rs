@@ -1,7 +1,7 @@
 //! The automatic rules. Each compares a run with fault-free ones, and is a pure function of their histories.
 //!
 //! A guess may not excuse a violation in silence. If only a guess makes a run acceptable, a rule returns the
-//! violation with a [`Doubt`], and the report asks a question.
+//! violation with a [`Doubt`], and the user reviews its outcome.
 
 mod attempts;
 pub mod cleanup;

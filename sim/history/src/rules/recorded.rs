@@ -6,7 +6,7 @@
 //!
 //! Housekeeping after a restart or a reconnection is novel too, so the write must also belong to a job. It does if it
 //! follows the job's failed call to another service, or if the model of [work](crate::work) knows its owner. A write that
-//! is only in a place where jobs end is a guess, which raises a question and excuses nothing.
+//! is only in a place where jobs end is a guess, which raises a doubt and excuses nothing.
 //! And it is not the last act if that work is attempted or resumed afterwards.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -126,6 +126,11 @@ pub(crate) fn is_worth_repeating(run: &History, retry: &Operation, is_patient: b
         && !run.handling(retry).into_iter().any(changes_other_store)
 }
 
+/// Whether a retry has got a conflict, and has changed nothing.
+pub(crate) fn is_in_progress(run: &History, retry: &Operation) -> bool {
+    is_conflict(retry) && is_worth_repeating(run, retry, true)
+}
+
 /// Whether a store without rows has carried out a write, other than that of a lock or a cache.
 fn changes_other_store(call: &Operation) -> bool {
     call.delivery.store == Some(Store::Other)

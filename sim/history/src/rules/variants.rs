@@ -108,7 +108,7 @@ fn is_fallback(effect: &OutsideWrite, attempt: &OutsideWrite) -> bool {
         && !attempt.sending.was_accepted_before(&effect.sending)
         && 2 * kept.len() > values.len()
         && kept.iter().any(|(_, value)| has_number(value))
-        // An apology has the recipient and the order of its receipt, so a message remains a question.
+        // An apology has the recipient and the order of its receipt, so a message remains a doubt.
         && Purpose::of(effect) != Purpose::Notification
 }
 

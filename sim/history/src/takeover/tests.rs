@@ -749,7 +749,7 @@ fn judged(ends: &Ends) -> &'static str {
     match judge(&Jobs::of(&references[0]), &succession, &scenes, ends) {
         Ok(Verdict::Unchanged) => "holds",
         Ok(Verdict::Harmless(..)) => "note",
-        Ok(Verdict::Broken(effect)) if effect.is_doubtful => "question",
+        Ok(Verdict::Broken(effect)) if effect.is_doubtful => "doubt",
         Ok(Verdict::Broken(_)) => "failure",
         Err(reason) => {
             assert!(matches!(reason, NotJudged::SharedChange), "{reason:?}");
@@ -781,8 +781,8 @@ fn a_late_write_fails_only_if_it_changes_the_result() {
         ("state", ["0", "0", "0", "1767225663"], "note"),
         ("finisher", ["a", "a", "b", "a"], "note"),
         ("ended", ["1767225601", "1767225601", "1767225632", "1767225663"], "note"),
-        ("version", ["2", "2", "2", "3"], "question"),
-        ("error", ["NULL", "NULL", "NULL", "slow"], "question"),
+        ("version", ["2", "2", "2", "3"], "doubt"),
+        ("error", ["NULL", "NULL", "NULL", "slow"], "doubt"),
     ] {
         let [first, second, twin, own] =
             values.map(|value| format!("jobs: id {column}, 1 {value}"));
@@ -926,8 +926,8 @@ fn without_a_log_a_late_write_counts_if_it_can_have_made_the_change() {
         ("CALL finish", ["web", "CALL list"], "failure"),
         ("CALL finish", ["web", SETS_RESULT], "failure"),
         ("CALL finish", ["a", SETS_OTHER], "failure"),
-        ("CALL finish", ["a", "CALL check_in"], "question"),
-        (SETS_RESULT, ["a", SETS_RESULT], "question"),
+        ("CALL finish", ["a", "CALL check_in"], "doubt"),
+        (SETS_RESULT, ["a", SETS_RESULT], "doubt"),
         // It may have a trigger.
         (SETS_OTHER, ["web", SETS_RESULT], "failure"),
         ("INSERT endings | 1", ["web", "CALL list"], "failure"),
@@ -1027,8 +1027,8 @@ fn an_added_row_is_weighed_by_what_the_references_and_the_twin_add() {
     // A table, and its rows in a reference, without the late write and with it.
     for (table, rows, expected) in [
         ("charges", [", 1 paid", ", 1 paid", ", 1 paid, 2 paid"], "failure"),
-        ("job_log", [", 1 paid", ", 1 paid", ", 1 paid, 2 paid"], "question"),
-        ("refunds", ["", "", ", 1 sent"], "question"),
+        ("job_log", [", 1 paid", ", 1 paid", ", 1 paid, 2 paid"], "doubt"),
+        ("refunds", ["", "", ", 1 sent"], "doubt"),
         ("tries", [", 1 began", ", 1 began, 2 began", ", 1 began, 2 began, 3 began"], "note"),
         ("charges", [", 1 paid", ", 1 paid", ""], "failure"),
         ("results", [", 1 passed", ", 1 passed", ", 2 incomplete"], "failure"),

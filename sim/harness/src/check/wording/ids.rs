@@ -79,7 +79,6 @@ pub(super) fn words(violation: &IdViolation, secrets: &Secrets) -> Words {
         subject: second.label.clone(),
         problem: problem.into(),
         remedies: vec![remedy.into()],
-        ..Words::default()
     }
 }
 

@@ -1,4 +1,4 @@
-//! Puts the results of the checks into words: failures, questions, notes and remarks.
+//! Puts the results of the checks into words: failures, doubts, notes and remarks.
 
 mod contrast;
 mod credential;
@@ -18,14 +18,14 @@ mod writes;
 
 use holdover_events::text::one_line;
 use holdover_history::check::{Anomaly, Evidence, Excuse, Excused, Stake};
-use holdover_history::rules::Violation;
+use holdover_history::outcome::{Change, Outcome};
+use holdover_history::rules::{Doubt, Violation};
 use holdover_history::{History, Operation, OutsideWrite};
 
 use super::settings::Settings;
 use crate::interface::Interface;
 use crate::rule::{Broken, Explanation};
 use crate::stand_in::facts::Fact;
-use crate::stand_in::question::{FailedState, Question};
 use crate::world::World;
 pub(crate) use race::Contenders;
 use race::RaceWording;
@@ -43,19 +43,26 @@ pub(crate) struct Wording<'a> {
     pub(crate) contenders: Option<&'a Contenders>,
 }
 
+/// An anomaly that only a guess has kept from failing its run.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Doubted {
+    pub(crate) outcome: Outcome,
+    /// The rule that the run breaks if the guess is wrong.
+    pub(crate) rule: String,
+    pub(crate) evidence: Vec<String>,
+    /// Whether any outcome of the run's data shows it too.
+    pub(crate) is_about_data: bool,
+}
+
 /// The description of some evidence.
 #[derive(Default)]
 struct Words {
     host: String,
     /// The operation, table or column under which a summary lists it.
     subject: String,
-    /// The request of the route that the user has written for it, if any.
-    route: Option<String>,
     /// The explanation without its remedies.
     problem: Explanation,
     remedies: Vec<String>,
-    /// The entry of `failed-states` that would accept it.
-    state: Option<FailedState>,
 }
 
 impl Words {
@@ -65,14 +72,7 @@ impl Words {
         remedies: Vec<String>,
     ) -> Self {
         let subject = write.operation.clone();
-        Self {
-            host: host.to_string(),
-            subject,
-            route: write.route.clone(),
-            problem: problem.into(),
-            remedies,
-            state: None,
-        }
+        Self { host: host.to_string(), subject, problem: problem.into(), remedies }
     }
 }
 
@@ -109,37 +109,30 @@ impl Wording<'_> {
         Broken { subject: subject.into(), ..Broken::new(anomaly.rule.name(), problem) }
     }
 
-    /// The question or note, after its host and subject. `faults` are those of its run, in the past tense.
+    /// The outcome of an anomaly that only a guess excuses, and the lines of its evidence.
+    pub(crate) fn doubt(&self, anomaly: &Anomaly, doubt: Doubt) -> Doubted {
+        let Words { host, subject, problem, .. } = self.words(anomaly);
+        let secrets = self.world.secrets();
+        let evidence = secrets.mask_displayed(&problem.to_string());
+        let outcome = Outcome::of_check(&host, &subject, Change::InDoubt(doubt));
+        Doubted {
+            outcome: outcome::without_secrets(outcome, &secrets),
+            rule: anomaly.rule.name().into(),
+            evidence: evidence.lines().map(Into::into).collect(),
+            is_about_data: anomaly.is_in_compared_data(),
+        }
+    }
+
+    /// The note of an excuse, after its host and subject. `faults` are those of its run, in the past tense.
     pub(crate) fn fact(
         &self,
-        Excused { anomaly, excuse, site }: &Excused,
+        Excused { anomaly, excuse }: &Excused,
         faults: Vec<String>,
     ) -> Option<(String, String, Fact)> {
-        let Words { host, mut subject, route, problem, state, .. } = self.words(anomaly);
+        let Words { host, subject, .. } = self.words(anomaly);
         let table = anomaly.evidence.table();
-        if let Some(table) = table
-            && !matches!(excuse, Excuse::Guess(_))
-        {
-            subject = table.into();
-        }
+        let mut subject = table.map_or(subject, Into::into);
         let fact = match (excuse.clone(), table) {
-            (Excuse::Guess(doubt), _) => {
-                let rule = anomaly.rule.name().into();
-                let site = site.clone();
-                Fact::Question(
-                    Question {
-                        doubt,
-                        rule,
-                        route,
-                        site,
-                        faults,
-                        evidence: problem.to_string(),
-                        state,
-                        test: None,
-                    }
-                    .into(),
-                )
-            }
             (Excuse::RecordedFailure { label, host, is_in_file }, _) => {
                 let record = format!("`{label}` {} {host}", if is_in_file { "on" } else { "to" });
                 Fact::RecordedFailure { record, faults }
@@ -159,8 +152,8 @@ impl Wording<'_> {
             (Excuse::Cancelled(request), Some(_)) => Fact::OvertakenRow { request },
             (Excuse::Cancelled(request), None) => Fact::Overtaken { request },
             (Excuse::Declared, Some(_)) => Fact::WaitingRow,
-            // The row that waits has a note of its own.
-            (Excuse::Declared, None) => return None,
+            // The row that waits has a note of its own, and a guess has an outcome.
+            (Excuse::Declared, None) | (Excuse::Guess(_) | Excuse::StartUp, _) => return None,
         };
         Some((host, subject, fact))
     }

@@ -12,7 +12,7 @@ use super::{Words, row_table};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::rule::Explanation;
-use crate::stand_in::question::{ignore_line, ignore_warning};
+use crate::setting_text::{ignore_line, ignore_warning};
 
 /// The held contender and its rival.
 const NAMES: [&str; 2] = ["A", "B"];
@@ -144,10 +144,8 @@ impl RaceWording<'_> {
         Words {
             host: self.host.into(),
             subject: self.entry(),
-            route: None,
             problem: self.evidence(),
             remedies: vec![self.advice()],
-            state: None,
         }
     }
 

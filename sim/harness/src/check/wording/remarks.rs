@@ -174,6 +174,9 @@ pub(crate) fn of_unread_stores(settings: &Settings, run: &History) -> Facts {
             && call.is_write()
         {
             facts.insert((store.role.to_string(), String::new(), Fact::UnreadStore));
+            if !settings.leaves_out(&store.role) {
+                facts.insert((store.role.to_string(), call.label().into(), Fact::UnreadWrite));
+            }
         }
     }
     facts

@@ -7,7 +7,7 @@ use holdover_history::rules::rows::RowBreach;
 use super::row_table;
 use crate::evidence::Secrets;
 use crate::interface::Interface;
-use crate::stand_in::question::toml_key;
+use crate::setting_text::toml_key;
 
 /// Further writes and tables of a first attempt are only counted.
 const WRITES_MAX: usize = 4;

@@ -13,7 +13,7 @@ use super::{Words, credential};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::rule::Explanation;
-use crate::stand_in::question::{FailedState, ignore_line, ignore_warning, toml_key};
+use crate::setting_text::{FailedState, ignore_line, ignore_warning, toml_key};
 
 pub(super) const ORDER_REMEDY: &str = "A provider promises no order, and its event may overtake the response to \
     your own call. Write only if the stored state is older, or lock the row and fetch the current state from the provider.";
@@ -44,13 +44,11 @@ pub(super) struct RowWording<'a> {
 impl RowWording<'_> {
     pub(super) fn words(&self, stop: Option<&StopWording<'_>>) -> Words {
         let RowViolation { breach, table, doubt, .. } = self.violation;
-        // One table has one question about its states.
+        // One table has one doubt about its states.
         let is_about_state = matches!(breach, RowBreach::GivenUp) || *doubt == Some(Doubt::Waiting);
         Words {
             host: self.host.into(),
             subject: if is_about_state { table.name.clone() } else { ignore_entry(table) },
-            state: self.state().filter(|_| is_about_state),
-            route: None,
             problem: self.evidence(stop.map(StopWording::step_texts)),
             remedies: vec![self.advice(stop.map(StopWording::remedy))],
         }

@@ -11,7 +11,7 @@ use super::{Contenders, Words, credential, rows};
 use crate::evidence::{Secrets, announces_credential};
 use crate::interface::Interface;
 use crate::rule::Explanation;
-use crate::stand_in::question::{FailedState, ignore_line, ignore_warning, toml_key};
+use crate::setting_text::{ignore_line, ignore_warning, toml_key};
 
 const LINES_SHOWN_MAX: usize = 6;
 const NAME_CHARS_MAX: usize = 80;
@@ -76,23 +76,12 @@ impl StateWording<'_> {
         let is_given_up = *breach == StateBreach::GivenUp;
         let is_field =
             difference.fields.len() == 1 && first.path != PRESENCE && !difference.is_torn;
-        let subject = if is_field && !is_given_up { field.clone() } else { collection };
-        let state = first.own.first().filter(|_| is_given_up).map(|value| FailedState {
-            column: field,
-            value: self.cells(first, [Some(value), None])[0].clone(),
-        });
+        let subject = if is_field && !is_given_up { field } else { collection };
         let remedies = vec![
             self.contenders.map_or_else(|| self.remedy().into(), Contenders::remedy),
             self.exemption(&subject),
         ];
-        Words {
-            host: self.host.into(),
-            subject,
-            route: None,
-            problem: self.evidence(),
-            remedies,
-            state,
-        }
+        Words { host: self.host.into(), subject, problem: self.evidence(), remedies }
     }
 
     fn path(&self, field: &FieldDifference) -> String {

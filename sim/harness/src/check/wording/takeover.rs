@@ -50,7 +50,6 @@ impl TakeoverWording<'_> {
             remedies: self.remedies(),
             host,
             subject,
-            ..Words::default()
         }
     }
 

@@ -8,8 +8,8 @@ use holdover_standin::{Basis, Change, Role};
 use super::Words;
 use crate::check::settings::Settings;
 use crate::interface::{Interface, Setting};
+use crate::setting_text::toml_key;
 use crate::stand_in::Offer;
-use crate::stand_in::question::toml_key;
 
 const RECONCILE: &str = "reconcile before retrying: ask the API whether the first request has landed, \
     and do not send it again while it may still be under way";

@@ -60,7 +60,7 @@ impl<'a> Jobs<'a> {
                 && let Ok(trial) =
                     runs.with_faults(ROWS[row_of(*successor)].name, self.base, &faults, times_us)
             {
-                runs.notes.extend(trial.checks.question());
+                runs.notes.extend(trial.checks.doubt());
                 if has_stale_effect(&trial) {
                     failures
                         .extend(RowResult::of_finding(&trial).map(|row| (row_of(*successor), row)));
@@ -288,8 +288,8 @@ impl Write<'_> {
             )
         } else if trial.checks.unjudged_takeover().is_some() {
             self.obstacle(trial).into()
-        } else if let Some(question) = trial.checks.question() {
-            RowResult::unexercised(question)
+        } else if let Some(doubt) = trial.checks.doubt() {
+            RowResult::unexercised(doubt)
         } else {
             RowResult::pass(trial, format!("{resumed} Its old attempt changed nothing on {store}."))
         }

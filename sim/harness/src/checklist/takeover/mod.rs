@@ -774,9 +774,9 @@ impl Site<'_> {
                 return RowResult::fail(trial, summary);
             }
         };
-        RowResult::of_finding(trial).unwrap_or_else(|| match trial.checks.question() {
+        RowResult::of_finding(trial).unwrap_or_else(|| match trial.checks.doubt() {
             // The retry may have had a second effect, whatever its method and response.
-            Some(question) => RowResult::unexercised(question),
+            Some(doubt) => RowResult::unexercised(doubt),
             None => RowResult::pass(trial, summary),
         })
     }

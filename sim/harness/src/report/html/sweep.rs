@@ -47,7 +47,6 @@ pub fn of_results(results: &Results) -> String {
     page.push_str("</header>\n");
     found(&mut page, results);
     outcomes(&mut page, results);
-    questions(&mut page, results);
     statistics(&mut page, results);
     if results.definition.sites.is_empty() {
         moments(&mut page, results);
@@ -106,16 +105,6 @@ fn problems(page: &mut String, results: &Results) {
 fn outcomes(page: &mut String, results: &Results) {
     if let Some(review) = results.deciding_review().filter(|review| !review.passes()) {
         let _ = writeln!(page, "<h2>Outcomes</h2>\n<pre>{}</pre>", escaped(&review.text()));
-    }
-}
-
-fn questions(page: &mut String, results: &Results) {
-    let questions = crate::report::questions::all(results);
-    if !questions.is_empty() {
-        page.push_str("<h2>Questions</h2>\n");
-    }
-    for question in questions {
-        let _ = writeln!(page, "<pre>{}</pre>", escaped(&question.text()));
     }
 }
 

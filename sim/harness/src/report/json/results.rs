@@ -8,7 +8,6 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 
 use super::{ClassReport, DivergenceReport, Examined, FailureReport, ReplayedReport, SweepReport};
-use crate::report::questions::{self, Asked};
 use crate::review::OpenOutcome;
 use crate::rule::KnownFailure;
 use crate::run::Reach;
@@ -37,7 +36,6 @@ struct Report<'a> {
     shortfall: Option<String>,
     rules: Vec<RuleReport<'a>>,
     known: Vec<KnownReport<'a>>,
-    questions: Vec<Asked>,
     outcomes: OutcomesReport<'a>,
     undecoded: Vec<&'a UndecodedLink>,
     left_out: Vec<crate::report::databases::LeftOut<'a>>,
@@ -157,7 +155,6 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
     let findings = results.failures.iter().map(|failure| failure.finding.as_str());
     let replayed = results.corpus.iter().map(|replay| replay.found.as_str());
     let saved_plans = results.corpus.iter().map(|replay| Examined {
-        questions: Vec::new(),
         outcomes: Vec::new(),
         report: PlanFile { file: &replay.file },
         examination: replay.examination.clone(),
@@ -195,7 +192,6 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         shortfall: results.shortfall(),
         rules: results.own_rules().into_iter().map(|name| rule(results, name)).collect(),
         known: results.known().map(|(entry, runs)| KnownReport { entry, runs }).collect(),
-        questions: questions::all(results),
         outcomes: results.deciding_review().map_or_default(OutcomesReport::of),
         undecoded: results.definition.blind_spots.iter().filter_map(BlindSpot::link).collect(),
         left_out: crate::report::databases::left_out(results),
@@ -215,9 +211,6 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
 fn rule<'a>(results: &Results, name: &'a str) -> RuleReport<'a> {
     let (status, reason) = match results.withheld_reason(name) {
         _ if results.is_broken(name) => ("broken", results.known_of(name)),
-        _ if results.is_in_question(name) => {
-            ("not-checked", Some("it has an open question".into()))
-        }
         None => ("holds", None),
         reason => ("not-checked", reason),
     };

@@ -136,7 +136,7 @@ impl Scout<'_, '_> {
                 None => self.skipper.system.horizon().look_ahead == LookAhead::ForRecovery,
             };
             if is_over {
-                break;
+                return;
             }
             // A slow poller that has not shown itself yet does so at one of the remaining stops.
             if schedule::extra_ticks(began).contains(stop)
@@ -159,6 +159,17 @@ impl Scout<'_, '_> {
                 self.reached = self.skipper.now();
             }
         }
+        if self.run.finding.is_none()
+            && let Some(broken) = self.skipper.trial.lasting_refusal()
+        {
+            self.report_unfinished(broken);
+        }
+    }
+
+    /// Reports work that all the skipped time has not finished.
+    fn report_unfinished(&mut self, broken: Broken) {
+        let broken = broken.after_skip(&reach::remark(self.skipper.now(), false));
+        *self.run = self.skipper.trial.result(Some(Finding::Broken(broken)));
     }
 
     /// Returns the first violation that counts.
@@ -181,12 +192,11 @@ impl Scout<'_, '_> {
             && self.overdue.is_none()
             && let Some(broken) = trial.postponed_failure()
         {
-            let broken = broken.after_skip(&reach::remark(trial.execution.world.now(), false));
-            *self.run = trial.result(Some(Finding::Broken(broken)));
+            self.report_unfinished(broken);
             return Ok(None);
         }
         if is_last && self.overdue.is_none() {
-            trial.review_questions();
+            trial.review_doubts();
         }
         match self.overdue {
             Some(Overdue::Work) => {

@@ -5,14 +5,13 @@ use std::time::Duration;
 
 use holdover_history::History;
 use holdover_history::check::{DefaultRule, Ending, NotJudged, Remark, Stage};
-use holdover_history::outcome::{Change, Outcome};
+use holdover_history::outcome::{Change, Gap, Outcome};
 
 use super::Trial;
 use crate::check::wording::outcome::without_secrets;
 use crate::run::execution::Execution;
 use crate::run::takeovers::Takeover;
 use crate::run::{Activity, Run};
-use crate::stand_in::open_question::OpenQuestion;
 use crate::system::horizon::LookAhead;
 
 /// A run whose checks are over, and which is yet to look ahead.
@@ -52,9 +51,10 @@ impl Trial<'_> {
         let race = self.race.as_ref().map(|race| race.check.clone());
         // Reading the rows again must not change what the summary says about them.
         let unread_facts = self.execution.unread_facts.clone();
-        let outcomes = self.drive(|_, view| {
-            let settled = settled.history;
-            Ok(Ending { run: view, settled, has_looked_ahead, race: race.as_ref() }.outcomes())
+        let outcomes = self.drive(|driver, view| {
+            let (settled, race) = (settled.history, race.as_ref());
+            let start_up_writes = driver.start_up_writes().collect();
+            Ok(Ending { run: view, settled, has_looked_ahead, race, start_up_writes }.outcomes())
         });
         self.execution.unread_facts = unread_facts;
         let secrets = self.execution.world.secrets();
@@ -63,10 +63,10 @@ impl Trial<'_> {
 
     /// Adds what the checks of a run without a failure could not decide. `activity` must have their results.
     pub(in crate::run) fn add_undecided_checks(&self, activity: &mut Activity) {
-        // Any other outcome shows what its run's questions are about.
-        if activity.outcomes.is_empty() {
-            for OpenQuestion { host, subject, .. } in OpenQuestion::among(&activity.stand_ins) {
-                activity.outcomes.push(Outcome::of_check(&host, &subject, Change::InQuestion));
+        let has_difference = activity.outcomes.iter().any(Outcome::is_of_data);
+        for doubt in activity.doubts.iter().filter(|one| !(one.is_about_data && has_difference)) {
+            if !activity.outcomes.contains(&doubt.outcome) {
+                activity.outcomes.push(doubt.outcome.clone());
             }
         }
         // Its receipts then judge the late write, and the verdict says if they lack a witness.
@@ -83,7 +83,11 @@ impl Trial<'_> {
                 let stalled = self.takeover.as_ref().and_then(Takeover::stalled_request);
                 let subject =
                     self.execution.world.secrets().mask(stalled.unwrap_or_default()).into_owned();
-                activity.outcomes.push(Outcome::of_check(worker, &subject, Change::NotJudged));
+                activity.outcomes.push(Outcome::of_check(
+                    worker,
+                    &subject,
+                    Change::Unchecked(Gap::LateWrite),
+                ));
             }
         }
     }

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use holdover_history::check::{DefaultRule, Evidence, NotJudged, Remark, RuleId};
+use holdover_history::check::{DefaultRule, Evidence, Excuse, Excused, NotJudged, Remark, RuleId};
 
 use super::Trial;
-use crate::check::wording::{Wording, remarks};
+use crate::check::wording::{Doubted, Wording, remarks};
 use crate::rule::Subscription;
 use crate::rule::witness::Witnesses;
 use crate::run::execution::Execution;
 use crate::run::staged::is_staging;
 use crate::run::takeovers::Takeover;
 use crate::run::{Activity, Finding, Run};
-use crate::stand_in::facts::{Fact, Facts};
+use crate::stand_in::facts::Facts;
 use crate::stand_in::rules::evidence;
 
 impl Trial<'_> {
@@ -53,6 +53,7 @@ impl Trial<'_> {
         let Execution { system, plan, settings, triage, .. } = &self.execution;
         if !settings.is_empty() || self.takeover.is_some() {
             activity.stand_ins.extend(self.facts(run));
+            activity.doubts = self.doubts(run);
         }
         let class = run.finding.as_ref().map(Finding::class);
         activity.diagnosis =
@@ -111,8 +112,31 @@ impl Trial<'_> {
         self.driver.remarks().chain(&self.race_remark).cloned().chain(obstacle)
     }
 
+    fn wording(&self) -> Wording<'_> {
+        let Execution { system, settings, world, .. } = &self.execution;
+        let contenders = self.race.as_ref().map(|race| &race.contenders);
+        Wording { settings, world, interface: system.interface(), contenders }
+    }
+
+    /// Only a run that passes has shown how its work ends. Without faults it is compared with nothing, so only its ids can
+    /// be wrong.
+    fn excused(&self, run: &Run) -> impl Iterator<Item = &Excused> {
+        let (has_passed, has_faults) = (run.finding.is_none(), !run.faults_fired.is_empty());
+        self.driver.excused().filter(move |excused| {
+            has_passed && (has_faults || matches!(excused.anomaly.evidence, Evidence::Ids(_)))
+        })
+    }
+
+    fn doubts(&self, run: &Run) -> Vec<Doubted> {
+        let doubts = self.excused(run).filter_map(|Excused { anomaly, excuse }| {
+            let Excuse::Guess(doubt) = excuse else { return None };
+            Some(self.wording().doubt(anomaly, *doubt))
+        });
+        doubts.collect()
+    }
+
     fn facts(&self, run: &Run) -> Facts {
-        let Execution { system, settings, world, facts: watch, .. } = &self.execution;
+        let Execution { settings, world, facts: watch, .. } = &self.execution;
         // A late write was not harmless if a later check has failed.
         let remarks = self
             .remarks()
@@ -139,26 +163,14 @@ impl Trial<'_> {
                 watch.blame_latest_guess(finding.host(), world);
             }
         } else {
-            let has_faults = !run.faults_fired.is_empty();
-            if has_faults {
+            if !run.faults_fired.is_empty() {
                 watch.excuse_effects();
             }
-            // Only a run that passes has shown how its work ends.
-            let contenders = self.race.as_ref().map(|race| &race.contenders);
-            let wording = Wording { settings, world, interface: system.interface(), contenders };
-            // Only ids can be wrong in a run that has nothing to be compared with.
-            let excused = self.driver.excused().filter(|excused| {
-                has_faults || matches!(excused.anomaly.evidence, Evidence::Ids(_))
-            });
             let fired =
                 run.faults_fired.iter().filter(|fired| !is_staging(self.execution.plan, fired));
             let faults = || fired.clone().map(|fired| fired.fault.past()).collect();
-            for mut entry in excused.filter_map(|excused| wording.fact(excused, faults())) {
-                if let (.., Fact::Question(question)) = &mut entry {
-                    question.test = system.test_name(&self.execution.plan.work);
-                }
-                facts.insert(entry);
-            }
+            let notes = self.excused(run).filter_map(|one| self.wording().fact(one, faults()));
+            facts.extend(notes);
         }
         for (host, subject, fact) in facts {
             watch.add(&host, &subject, fact);

@@ -1,7 +1,6 @@
 //! A run in progress and its references, as the driver and its checks see them.
 
 use std::cell::{Cell, OnceCell, RefCell};
-use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -312,6 +311,9 @@ impl<'a, 'b> View<'a, 'b> {
                 recipe.deny(denial::faults(&unwanted), plain.last_request_ns());
                 references.make(ReferencePlan { retries: Vec::new(), has_outputs: false, ..recipe })
             }
+            Reference::Restarted { host, end } => {
+                references.make(references.timed(0).restarted(host, end))
+            }
             Reference::Prolonged => {
                 let until = self.length(world.now());
                 let recipe = ReferencePlan { until, has_outputs: false, ..references.timed(0) };
@@ -517,10 +519,6 @@ impl check::Run for View<'_, '_> {
         let triage = &self.execution.borrow().triage;
         let rule = anomaly.rule.name();
         triage.has_entry(rule) && triage.accepts_at(rule, self.site(anomaly).as_ref())
-    }
-
-    fn site_name(&self, anomaly: &Anomaly) -> Option<String> {
-        Some(self.site(anomaly)?.entry(&BTreeSet::new()))
     }
 }
 

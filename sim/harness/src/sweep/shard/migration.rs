@@ -1,6 +1,11 @@
 //! The shard results and checkpoints of releases up to 0.1.6.
 
+use std::collections::BTreeMap;
+
 use holdover_history::check::DefaultRule;
+use holdover_history::outcome::{Change, Outcome};
+use holdover_history::rules::Doubt;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::plan::format_2;
@@ -36,6 +41,9 @@ fn migrate_counts(data: &mut Value) {
         {
             counts.entry("observations").or_insert(situations);
         }
+        if let Some(observations) = counts.get_mut("observations") {
+            migrate_questions(observations);
+        }
         for path in ["/subscriptions", "/observations/activity/unknown_runs"] {
             if let Some(stored) = counts.pointer_mut(path)
                 && let Value::Object(by_text) = stored
@@ -46,6 +54,41 @@ fn migrate_counts(data: &mut Value) {
             }
         }
     }
+}
+
+/// Each topic of the questions becomes the outcome of a check. Its example is the question's plan, if it has one.
+fn migrate_questions(observations: &mut Value) {
+    let Some(Value::Array(facts)) = observations.pointer_mut("/activity/stand_ins") else { return };
+    let mut questions: Vec<_> =
+        facts.extract_if(.., |fact| fact[2].get("question").is_some()).collect();
+    if questions.is_empty() {
+        return;
+    }
+    questions.sort_by_key(|fact| fact[2]["question"]["faults"].as_array().map(Vec::len));
+    let plans = observations["question_plans"].as_array().cloned().unwrap_or_default();
+    let mut outcomes = BTreeMap::new();
+    for fact in &questions {
+        let question = &fact[2]["question"];
+        let Ok(doubt) = Doubt::deserialize(&question["doubt"]) else { continue };
+        let [host, subject, evidence] =
+            [&fact[0], &fact[1], &question["evidence"]].map(|text| text.as_str().unwrap_or(""));
+        let plan = plans.iter().find(|plan| {
+            let open = &plan["open"];
+            [&open["host"], &open["subject"], &open["question"]["doubt"]]
+                == [&fact[0], &fact[1], &question["doubt"]]
+        });
+        let example = json!({
+            "faults": plan.unwrap_or(question)["faults"],
+            "toml": plan.map(|plan| &plan["toml"]),
+            "evidence": Vec::from_iter(evidence.lines()),
+        });
+        let outcome = Outcome::of_check(host, subject, Change::InDoubt(doubt));
+        outcomes.entry(outcome).or_insert((0, example)).0 += 1;
+    }
+    let seen = outcomes.into_iter().map(
+        |(outcome, (runs, example))| json!({ "outcome": outcome, "runs": runs, "example": example }),
+    );
+    observations["outcomes"] = seen.collect();
 }
 
 /// Reads an entry such as `paid: charged`. The name of one of the declared `rules` may itself have a colon.

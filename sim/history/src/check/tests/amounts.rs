@@ -34,7 +34,7 @@ fn queue(script: &mut Script, requests: &[String], work: impl Fn(&mut Script, us
     }
 }
 
-/// The first failure or question. `without` is the reference that lacks the failed request, if there is one.
+/// The first failure or doubt. `without` is the reference that lacks the failed request, if there is one.
 fn judge(usual: &Arc<History>, own: &Arc<History>, without: Option<&Arc<History>>) -> String {
     let is_experiment = |reference: Reference<'_>| matches!(reference, Reference::Until { .. });
     let run = Literal::new(usual, &[own]).with_reference(is_experiment, without);
@@ -95,7 +95,7 @@ fn tipped_order(state: &str, tip_count: usize) -> Arc<History> {
 }
 
 #[test]
-fn a_lost_amount_in_the_row_that_the_failed_request_has_added_is_a_question() {
+fn a_lost_amount_in_the_row_that_the_failed_request_has_added_is_a_doubt() {
     let with = |count| judge(&tipped_order("paid", 1), &tipped_order("failed", count), None);
     assert_eq!([1, 0, 2].map(with), ["", "asks: work-finishes", "fails: same-data"]);
 }
@@ -196,7 +196,7 @@ fn a_doubled_amount_fails_although_failed_work_lacks_the_same_write() {
 }
 
 #[test]
-fn without_an_experiment_a_repeated_write_to_a_shared_total_is_a_question() {
+fn without_an_experiment_a_repeated_write_to_a_shared_total_is_a_doubt() {
     for store in [Store::Row, Store::Key] {
         for cents in [30, 50] {
             let verdicts = beside_failure(store, ("anna", cents), false, false);
@@ -305,7 +305,7 @@ fn a_failure_excuses_only_its_own_further_rows() {
 }
 
 #[test]
-fn an_exact_offset_is_a_question_if_no_claim_shows_whose_the_writes_are() {
+fn an_exact_offset_is_a_doubt_if_no_claim_shows_whose_the_writes_are() {
     let side = |jobs: &[(&[&str], &str)]| {
         let count: usize = jobs.iter().map(|(statements, _)| statements.len()).sum();
         orders_with(&format!("totals: name cents, all {}", 100 + 30 * count), jobs, false)
@@ -320,7 +320,7 @@ fn an_exact_offset_is_a_question_if_no_claim_shows_whose_the_writes_are() {
 }
 
 #[test]
-fn an_exact_offset_is_a_question_if_the_writes_are_not_seen() {
+fn an_exact_offset_is_a_doubt_if_the_writes_are_not_seen() {
     for name in ["/data/pot.json", "GET /pot", "pot"] {
         let side = |cents: usize, states: &[&str]| {
             let jobs: Vec<_> = states.iter().map(|state| (&[][..], *state)).collect();

@@ -83,7 +83,7 @@ fn left_held(free: &str, held: &str) -> [String; 2] {
 }
 
 #[test]
-fn a_lease_that_is_left_to_expire_raises_a_question() {
+fn a_lease_that_is_left_to_expire_raises_a_doubt() {
     for (free, held) in [
         ("ann 0 0", "ann 1767225650 0"),
         ("ann 0.0 0", "ann 1767225650000 0"),

@@ -23,7 +23,7 @@ impl Check for Given {
         Ok(Outcome { confirmation: Some(Seed::Own { until: None }), ..outcome })
     }
 
-    fn excuse(&self, _: &Anomaly, _: &dyn References) -> Option<Excuse> {
+    fn excuse(&self, _: &Anomaly, _: &dyn crate::check::Run) -> Option<Excuse> {
         self.costly_excuse.clone()
     }
 }
@@ -85,7 +85,7 @@ fn the_runs_own_seed_must_confirm_an_anomaly() {
 }
 
 #[test]
-fn a_guess_is_a_question_and_another_excuse_a_note() {
+fn a_guess_is_a_doubt_and_another_excuse_a_note() {
     let run = &Literal::default();
     assert_eq!(
         judge(Stage::Effects, run, |_| Ok(vec![anomaly("paid", Some(GUESS))])),
@@ -103,7 +103,7 @@ fn a_guess_is_a_question_and_another_excuse_a_note() {
 }
 
 #[test]
-fn a_known_failure_is_neither_a_failure_nor_a_question() {
+fn a_known_failure_is_neither_a_failure_nor_a_doubt() {
     let run = &Literal { known: vec!["paid"], ..Literal::default() };
     assert_eq!(judge(Stage::Effects, run, |_| Ok(unpaid_if(true))), "[] ");
     assert_eq!(judge(Stage::Work, run, |_| Ok(vec![anomaly("paid", Some(GUESS))])), "[1, 4] ");
@@ -127,7 +127,7 @@ fn an_excuse_or_a_known_failure_hides_no_other_anomaly() {
 }
 
 #[test]
-fn a_costly_excuse_replaces_a_failure_and_a_question() {
+fn a_costly_excuse_replaces_a_failure_and_a_doubt() {
     let find = |_: &Look<'_>| Ok(vec![anomaly("paid", None), anomaly("sent", Some(GUESS))]);
     let check = Given { find, costly_excuse: Some(Excuse::Cancelled("DELETE /orders".into())) };
     let mut driver = Driver::with_checks(vec![(Stage::Work, Box::new(check))]);
@@ -179,7 +179,7 @@ fn a_failure_stands_until_a_look_shows_that_it_is_mended() {
 }
 
 #[test]
-fn a_late_look_returns_all_failures_and_takes_no_question_back() {
+fn a_late_look_returns_all_failures_and_takes_no_doubt_back() {
     let run = &Literal::default();
     let mut driver = driver(
         Stage::Effects,

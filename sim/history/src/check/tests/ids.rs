@@ -229,7 +229,7 @@ fn a_new_id_is_harmless_if_the_receiver_knows_the_intent_by_other_means() {
 }
 
 #[test]
-fn a_new_result_for_the_same_id_is_a_question() {
+fn a_new_result_for_the_same_id_is_a_doubt() {
     let run = |entries: [u32; 2]| {
         Arc::new(history(&[], |script| {
             script.request("POST /orders mug", Works, |script| {
@@ -282,7 +282,7 @@ fn a_work_may_have_as_many_ids_as_without_faults() {
 }
 
 #[test]
-fn an_attempt_without_a_known_owner_is_a_question_if_an_intent_lacks_its_id() {
+fn an_attempt_without_a_known_owner_is_a_doubt_if_an_intent_lacks_its_id() {
     let run = |ids: &[&str]| {
         let mut ledger = Ledger::default();
         Arc::new(history(&[], |script| {

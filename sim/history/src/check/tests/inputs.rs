@@ -79,7 +79,7 @@ fn verdict_in(
 }
 
 #[test]
-fn the_new_answer_of_a_source_raises_a_question() {
+fn the_new_answer_of_a_source_raises_a_doubt() {
     assert_verdict(&["clean", "infected"], "infected", |_| {}, "asks");
     assert_verdict(&["clean", "suspect"], "suspect", |_| {}, "asks");
     assert_verdict(&["1.25", "1.31"], "1.31", |_| {}, "asks");

@@ -1,4 +1,4 @@
-//! The jobs of MCP calls, whose only ids are their marks, and the questions of an inspection.
+//! The jobs of MCP calls, whose only ids are their marks, and the doubts of an inspection.
 
 use std::sync::Arc;
 

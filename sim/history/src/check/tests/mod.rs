@@ -177,10 +177,6 @@ impl Run for Literal {
     fn is_known(&self, anomaly: &Anomaly) -> bool {
         self.known.contains(&anomaly.rule.name())
     }
-
-    fn site_name(&self, anomaly: &Anomaly) -> Option<String> {
-        anomaly.evidence.table().map(Into::into)
-    }
 }
 
 impl Settings for Literal {
@@ -244,7 +240,7 @@ fn stand_in_driver() -> Driver {
     Driver::new(Setup { stand_in_rules: DefaultRule::ALL.into(), ..Setup::default() })
 }
 
-/// The failure of a stage, or else its questions, notes and unjudged rules. Empty if it passes.
+/// The failure of a stage, or else its doubts, notes and unjudged rules. Empty if it passes.
 fn verdict(driver: &mut Driver, stage: Stage, run: &Literal) -> String {
     match driver.check(stage, run) {
         Err(halt) => return format!("halts: {halt:?}"),

@@ -28,7 +28,7 @@ fn history(tables: &[&str], steps: &[&str]) -> Arc<History> {
     }))
 }
 
-/// The failure or the questions.
+/// The failure or the doubts.
 fn judge(run: &Literal) -> String {
     let stand_in_rules = DefaultRule::ALL.into();
     let mut driver = Driver::new(Setup { stand_in_rules, has_stores: true, ..Setup::default() });
@@ -286,7 +286,7 @@ fn the_next_order_may_get_the_invoice_number_of_a_failed_one() {
 }
 
 #[test]
-fn a_new_write_without_an_owner_only_raises_a_question() {
+fn a_new_write_without_an_owner_only_raises_a_doubt() {
     let request = "POST /orders ord-701; INSERT orders | ref=ord-701";
     let orders = "orders: ref, ord-701";
     for (step, receipts) in [

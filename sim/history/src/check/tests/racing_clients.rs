@@ -153,14 +153,14 @@ fn the_rows_that_all_references_have_are_compared() {
 }
 
 #[test]
-fn a_row_that_an_unseen_order_may_lack_is_only_a_question() {
+fn a_row_that_an_unseen_order_may_lack_is_only_a_doubt() {
     assert_eq!(AUCTION.judge("1 cyd 30"), "asks: same-data");
     let exact = Literal { is_exact: true, ..AUCTION.literal("1 cyd 30") };
     assert_eq!(judge(&exact), "fails: same-data");
 }
 
 #[test]
-fn a_row_that_time_removes_is_no_question() {
+fn a_row_that_time_removes_is_no_doubt() {
     let is_prolonged = |reference: Reference<'_>| matches!(reference, Reference::Prolonged);
     let expired = AUCTION.history("1 cyd 30");
     assert_eq!(
@@ -182,7 +182,7 @@ fn what_is_left_out_is_named() {
 }
 
 #[test]
-fn a_failure_answers_the_question_about_its_own_absent_row() {
+fn a_failure_settles_the_doubt_about_its_own_absent_row() {
     let side = |bids: &[&str], failed: &str| {
         let state = |client: &str| if client == failed { "failed" } else { "done" };
         let orders = CLIENTS.map(|client| format!(", {client} {}", state(client))).concat();
@@ -207,10 +207,10 @@ fn a_failure_answers_the_question_about_its_own_absent_row() {
             }
         }))
     };
-    let questions = ["bob", "ann"].map(|failed| {
+    let doubts = ["bob", "ann"].map(|failed| {
         let own = side(&["cyd"], failed);
         let baseline = Baseline::learn(vec![side(&CLIENTS, ""), side(&CLIENTS[1..], "")]).into();
         judge(&Literal { baseline, ..Literal::new(&own, &[&own]) }).contains("asks: same-data")
     });
-    assert_eq!(questions, [false, true]);
+    assert_eq!(doubts, [false, true]);
 }

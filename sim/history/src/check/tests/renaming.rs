@@ -26,7 +26,7 @@ struct Bug {
     name: &'static str,
     /// The tables and the handler's steps without faults, and with them.
     sides: [(&'static [&'static str], &'static [&'static str]); 2],
-    /// Whether its table holds all of the request's work or an amount, so that no name may even raise a question.
+    /// Whether its table holds all of the request's work or an amount, so that no name may even raise a doubt.
     is_certain: bool,
 }
 
@@ -125,7 +125,7 @@ impl Names {
         texts.iter().map(renamed).collect()
     }
 
-    /// Such a column may have the id of something outside the database, so any difference in it is a question.
+    /// Such a column may have the id of something outside the database, so any difference in it is a doubt.
     fn suggests_id(&self) -> bool {
         matches!(self.0[2].1, "user_id" | "parent")
     }

@@ -201,7 +201,7 @@ fn a_row_that_is_written_first_still_needs_its_effect() {
 }
 
 #[test]
-fn the_retry_settles_the_question_about_a_row_that_lags() {
+fn the_retry_settles_the_doubt_about_a_row_that_lags() {
     let [open, paid] = ORDERS;
     let shop = checkout(&[CHARGE, PAY]);
     let both_stages = |shop: Application<'_>, retry| {

@@ -50,7 +50,7 @@ fn driver() -> Driver {
     Driver::new(Setup { stand_in_rules, has_stores: true, ..Setup::default() })
 }
 
-/// The failure, or else whether there is a question.
+/// The failure, or else whether there is a doubt.
 fn judge(usual: &[&[&str]], own: &[&[&str]]) -> String {
     let all = verdict(&mut driver(), Stage::Work, &Literal::new(&orders(usual), &[&orders(own)]));
     all.split(", ").filter(|part| !part.starts_with("notes")).collect::<Vec<_>>().join(", ")
@@ -59,7 +59,7 @@ fn judge(usual: &[&[&str]], own: &[&[&str]]) -> String {
 const SHIP: &[&str] = &["/shipments", "shipped"];
 
 #[test]
-fn a_state_that_no_reference_has_is_a_question_unless_it_is_declared_or_assumed() {
+fn a_state_that_no_reference_has_is_a_doubt_unless_it_is_declared_or_assumed() {
     let ends_in = |state| judge(&[SHIP], &[&["!/shipments", state]]);
     assert_eq!(ends_in("retrying"), "asks: work-finishes");
     assert_eq!(["failed", "ERROR", "dead", "declined", "review"].map(ends_in), [""; 5]);
@@ -100,7 +100,7 @@ fn a_failure_that_is_overwritten_excuses_no_missing_effect() {
 }
 
 #[test]
-fn an_error_in_an_ignored_column_is_a_question_if_the_row_says_that_the_work_is_done() {
+fn an_error_in_an_ignored_column_is_a_doubt_if_the_row_says_that_the_work_is_done() {
     let ship = |link, state: &str, detail: &str| {
         Arc::new(run(&[&format!("orders: number state, 701 {state}")], |script| {
             script.request("POST /orders 701", Works, |script| {
@@ -125,7 +125,7 @@ fn an_error_in_an_ignored_column_is_a_question_if_the_row_says_that_the_work_is_
 }
 
 #[test]
-fn a_state_that_leaves_the_outcome_of_an_effect_open_is_a_question() {
+fn a_state_that_leaves_the_outcome_of_an_effect_open_is_a_doubt() {
     let ends_in = |state| judge(&[SHIP], &[&["/shipments", state]]);
     for state in ["needs_review", "UNKNOWN"] {
         assert!(ends_in(state).starts_with("asks: effect-recorded"), "{}", ends_in(state));
@@ -162,23 +162,23 @@ fn no_state_of_failure_excuses_a_charge_without_its_refund() {
 }
 
 #[test]
-fn an_effect_without_money_before_a_failure_is_a_question() {
+fn an_effect_without_money_before_a_failure_is_a_doubt() {
     let usual = &["/notices", "notified", "/shipments", "shipped"][..];
     let own = ["/notices", "notified", "!/shipments", "failed"];
     assert_eq!(judge(&[usual], &[&own]), "asks: effect-recorded");
 }
 
 #[test]
-fn work_that_finishes_in_skipped_time_withdraws_its_question() {
+fn work_that_finishes_in_skipped_time_withdraws_its_doubt() {
     let stuck = orders(&[&["!/shipments", "retrying"]]);
     let finished = orders(&[&["!/shipments", "retrying", "/shipments", "shipped"]]);
-    let question_count = |later: &Arc<History>| {
+    let doubt_count = |later: &Arc<History>| {
         let mut driver = driver();
         verdict(&mut driver, Stage::Work, &Literal::new(&orders(&[SHIP]), &[&stuck]));
-        driver.review_questions(&Literal::new(&orders(&[SHIP]), &[later]));
+        driver.review_doubts(&Literal::new(&orders(&[SHIP]), &[later]));
         driver.excused().filter(|excused| excused.anomaly.is_suspect()).count()
     };
-    assert_eq!([&stuck, &finished].map(question_count), [1, 0]);
+    assert_eq!([&stuck, &finished].map(doubt_count), [1, 0]);
 }
 
 #[test]

@@ -17,7 +17,7 @@ use crate::testing::{Script, run};
 
 const SEEDS: u64 = 40;
 
-/// The name of the shared total. A key or a file without any word of a client would only raise questions.
+/// The name of the shared total. A key or a file without any word of a client would only raise doubts.
 const TOTAL: &str = "cents";
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -188,7 +188,7 @@ impl Shop {
         run.into()
     }
 
-    /// The first failure or question if the orders at these places have these fates. Empty for a pass.
+    /// The first failure or doubt if the orders at these places have these fates. Empty for a pass.
     fn verdict(&self, changes: &[(usize, Fate)]) -> String {
         let mut fates = vec![Fate::Done; self.ids.len()];
         let usual = self.history(&fates);

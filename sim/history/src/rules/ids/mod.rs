@@ -54,7 +54,7 @@ impl IdViolation {
     }
 }
 
-/// The first violation of each route. A certain one comes before any question.
+/// The first violation of each route. A certain one comes before any doubt.
 fn one_per_route(mut violations: Vec<IdViolation>) -> Vec<IdViolation> {
     violations.sort_by_key(|violation| violation.doubt);
     let mut routes = std::collections::BTreeSet::new();

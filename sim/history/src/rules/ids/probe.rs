@@ -39,9 +39,11 @@ pub(crate) enum Finding {
     NoKey,
 }
 
-/// Whether a run has a request to probe.
+/// Whether a run has a request to probe. A fault may have kept it from being accepted.
 pub(crate) fn applies(links: &Links<'_>) -> bool {
-    !originals(links).is_empty()
+    links
+        .sent_by(HostKind::Client)
+        .any(|request| !request.payload.is_empty() && links.is_keyed(request))
 }
 
 /// The first accepted request of each route with a key.

@@ -2,7 +2,7 @@
 //!
 //! Two attempts at one intent may differ, as in the number of the attempt, and two intents may be equal. So the payloads
 //! alone decide nothing. The model of work says whose each request is, and fault-free runs show which payloads are
-//! intents of their own. A shared id can mislead that model, so a conflict between the two is a question.
+//! intents of their own. A shared id can mislead that model, so a conflict between the two is a doubt.
 
 use holdover_standin::words;
 

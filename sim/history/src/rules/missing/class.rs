@@ -15,7 +15,7 @@ use crate::rules::numbers::{Numbers, are_equal};
 use crate::text::{Words, common, group, has_digit};
 use crate::work::{ID_CHARS_MIN, Origin, Owner, Relation, WorkId, marks};
 
-/// The sums of amounts multiply with each write, so a total that needs more leaves a question.
+/// The sums of amounts multiply with each write, so a total that needs more leaves a doubt.
 const SUMS_MAX: usize = 4_096;
 
 /// The reference's items in one place, by their classes.

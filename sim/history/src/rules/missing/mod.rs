@@ -28,7 +28,7 @@ use crate::history::History;
 use crate::text::group;
 use crate::work::{Owner, Relation, WorkId};
 
-/// Each may cost two runs, so notices that allow more leave a question.
+/// Each may cost two runs, so notices that allow more leave a doubt.
 const READINGS_MAX: usize = 6;
 
 /// Whether the notices excuse an item. The mildest comes first.

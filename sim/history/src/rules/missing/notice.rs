@@ -18,7 +18,7 @@ pub struct Notice {
     pub(super) sign: Option<Item>,
     /// The item of the reference in whose place it stands, as `failed` does for `paid`.
     pub(super) replaces: Option<Item>,
-    /// Whether it only describes an attempt, as the text of an error does. It then raises a question.
+    /// Whether it only describes an attempt, as the text of an error does. It then raises a doubt.
     pub(crate) is_unclear: bool,
     /// Whether no fact ties it to any work, so that it may be housekeeping. What only it covers stays in doubt.
     pub(super) is_guess: bool,

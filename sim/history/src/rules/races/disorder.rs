@@ -1,7 +1,7 @@
 //! The rule `same-data`, for a test's webhook that has arrived out of order.
 //!
 //! The run must end as the test's own order does. A handler may skip an event that is out of date, so whatever a late
-//! one has only left undone raises at most a question.
+//! one has only left undone raises at most a doubt.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! Races on the tables that [may be logs](crate::rules::rows::annotation::is_log) of other work, such as `django_session`.
 //!
 //! A store of sessions lets the last writer win, and a log records each retry. So these tables are judged apart from
-//! the others, and a difference is a question. It fails only if it is a lost amount: both orders end with one number,
+//! the others, and a difference is a doubt. It fails only if it is a lost amount: both orders end with one number,
 //! but the run has the number that one contender leaves alone.
 
 use std::sync::Arc;
@@ -37,7 +37,7 @@ impl RaceJudge<'_> {
         Some(violation)
     }
 
-    /// A question about the rows that a webhook out of order has left. They may only log its deliveries.
+    /// A doubt about the rows that a webhook out of order has left. They may only log its deliveries.
     pub(super) fn log_disorder(&self, run: &History, usual: &History) -> Option<RaceViolation> {
         let table = self.of_logs().gap(run, usual)?.tables.into_iter().next()?;
         Some(RaceViolation {

@@ -1,4 +1,4 @@
-//! Tells a difference that may only annotate a task from one in its result. Such a difference is a question, never a pass.
+//! Tells a difference that may only annotate a task from one in its result. Such a difference is a doubt, never a pass.
 //!
 //! A task that is repeated rightly adds a line to its log, or raises a version. But `seats = seats + 1` looks like a
 //! version, and a second row in `fulfilments` like a line in a log. So what else the task does decides first: its only

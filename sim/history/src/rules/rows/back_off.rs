@@ -3,7 +3,7 @@
 //! Both may end as 60 instead of 30. But a back-off also lengthens the delay between a claim and the time that it sets for
 //! the next attempt. Beside an amount, that delay is a lease, and is as long as in the reference.
 //!
-//! The number is assumed to count seconds or a smaller unit. A clock step lengthens the delay too, so this raises a question.
+//! The number is assumed to count seconds or a smaller unit. A clock step lengthens the delay too, so this raises a doubt.
 
 use super::times::unix_ms;
 use crate::history::History;

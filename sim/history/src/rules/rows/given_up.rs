@@ -1,7 +1,7 @@
 //! Rows that say that their work was given up.
 //!
 //! If work is missing and its row has a value that no reference writes, only the application knows what that means:
-//! `declined` ends an order, but `retrying` promises more. So such a row raises a question, unless the user has declared
+//! `declined` ends an order, but `retrying` promises more. So such a row raises a doubt, unless the user has declared
 //! its value, the value is `failed`, `error` or `dead`, or the work's effects were taken back.
 //!
 //! Each such row is a [`Notice`], which speaks only for its own work.
@@ -152,8 +152,8 @@ impl<'a> Marks<'a> {
             .collect()
     }
 
-    /// A question for each table whose marks nothing explains.
-    pub(super) fn questions(
+    /// A doubt for each table whose marks nothing explains.
+    pub(super) fn doubts(
         &self,
         run: &History,
         bounds: Bounds<'_>,
@@ -186,14 +186,14 @@ impl<'a> Marks<'a> {
         if tables.iter().any(has_changed_row) {
             tables.retain(has_changed_row);
         }
-        let question = |table| RowViolation {
+        let doubt = |table| RowViolation {
             breach: RowBreach::GivenUp,
             table,
             write: None,
             is_against_least: bounds.least.is_some(),
             doubt: Some(Doubt::FailedState),
         };
-        tables.into_iter().map(question).collect()
+        tables.into_iter().map(doubt).collect()
     }
 
     fn by_table(

@@ -3,7 +3,7 @@
 //! A lease is a deadline in a row, and the values that were written along with it, such as its holder. A time is a deadline
 //! if it lay ahead when it was written, which tells `locked_until` from `deleted_at`. A release comes before the deadline,
 //! which tells it from work that was scheduled for that time. Nothing shows that the service enforces the deadline, so such
-//! a row raises a question.
+//! a row raises a doubt.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

@@ -6,7 +6,7 @@
 //! * A write of the reference never happened: `work-finishes`.
 //! * A write happened too often, an older one landed last, or two requests interleaved: `same-data`.
 //!
-//! A difference without such evidence may be another right order of the work, so it only raises a question. A
+//! A difference without such evidence may be another right order of the work, so it only raises a doubt. A
 //! request that its client saw fail may be half done until it is [sent again](super::retries). Before that, only what it
 //! doubles counts in the tables that it writes.
 
@@ -112,7 +112,7 @@ pub struct RowViolation {
 /// The result of a comparison.
 #[derive(Default, Debug)]
 pub struct Judgement {
-    /// Those that break a rule, or raise a question.
+    /// Those that break a rule, or raise a doubt.
     pub violations: Vec<RowViolation>,
     /// The tables in which the run has recorded a failure, or a failed attempt has left rows.
     pub recorded: Vec<TableDifference>,
@@ -130,12 +130,12 @@ pub struct Judgement {
     pub(crate) suspects: Vec<uncovered::Suspects>,
     /// All tables whose differences no uncertain request explains, if any work has stopped.
     pub owed: Vec<TableDifference>,
-    /// The questions about rows that another order of racing clients may lack too. A failure may answer them.
+    /// The doubts about rows that another order of racing clients may lack too. A failure may settle them.
     pub absent: Vec<RowViolation>,
 }
 
 impl Judgement {
-    /// Overwritten rows answer the question whether their table may differ, but add nothing to another failure in it.
+    /// Overwritten rows settle the doubt whether their table may differ, but add nothing to another failure in it.
     fn add_overwritten(&mut self, breach: RowBreach, table: TableDifference, reference: &History) {
         let id = table.id();
         self.violations.retain(|other| other.table.id() != id || other.doubt != Some(Doubt::Rows));
@@ -310,7 +310,7 @@ pub fn judge(
         |violation: &RowViolation| violation.doubt.is_some_and(|doubt| doubt != Doubt::Waiting);
     if judgement.violations.iter().all(leaves_work_open) {
         if !lacking.is_empty() || !finishes::missing(run, reference, baseline).is_empty() {
-            judgement.violations.extend(marks.questions(run, bounds, baseline));
+            judgement.violations.extend(marks.doubts(run, bounds, baseline));
         }
         comparison.add_unfinished(lacking.clone(), &owed, &marks, &mut judgement);
     }

@@ -2,7 +2,7 @@
 //!
 //! After a restart, a server stores `request_id = 1` for its second request. The work is assumed to be complete if nothing
 //! else differs, and the table was written as often as usual. The kinds of those writes may differ, because a file shows an
-//! upsert as an insert or as an update. Only the column's name says that it is an id, so this raises a question.
+//! upsert as an insert or as an update. Only the column's name says that it is an id, so this raises a doubt.
 
 use holdover_wire::Change;
 

@@ -45,7 +45,7 @@ pub(crate) struct Suspects {
 }
 
 impl Suspects {
-    /// A value that other work has changed twice, or else a question about the rows that no failure covers.
+    /// A value that other work has changed twice, or else a doubt about the rows that no failure covers.
     pub(crate) fn rest(&self, judge: &Judge<'_>) -> Option<RowViolation> {
         let table = &self.table;
         let repetitions = self.repeated.iter().flat_map(|row| {
@@ -63,7 +63,7 @@ impl Suspects {
             },
             _ => judge.cover_row(table, row),
         });
-        (worst != Cover::Own).then(|| self.question(rows))
+        (worst != Cover::Own).then(|| self.in_doubt(rows))
     }
 
     /// It is certain if nothing else in the row differs, and the value is as usual without the failed requests.
@@ -79,7 +79,7 @@ impl Suspects {
         }
         let text = Text::of(&self.table, row, column, judge)?;
         let (mut violation, is_usual_without) =
-            text.question(RowBreach::Repeated, text.repeated_by_other_work()?)?;
+            text.in_doubt(RowBreach::Repeated, text.repeated_by_other_work()?)?;
         let [run, _] = judge.sides();
         let Tally { lacking, novel, further, .. } = &text.tally;
         let is_certain = is_usual_without
@@ -95,7 +95,7 @@ impl Suspects {
         Some(violation)
     }
 
-    fn question(&self, rows: Vec<RowDifference>) -> RowViolation {
+    fn in_doubt(&self, rows: Vec<RowDifference>) -> RowViolation {
         RowViolation {
             breach: RowBreach::Unexplained,
             table: TableDifference { rows, ..self.table.clone() },
@@ -138,12 +138,12 @@ pub(crate) fn hidden_texts(
     let [run, reference] = judge.sides();
     let masked = layout::masked_texts(run, reference, &baseline.layout);
     let tables = stopped.iter().map(|violation| &violation.table).chain(&masked);
-    let questions = tables.filter_map(|table| {
+    let doubts = tables.filter_map(|table| {
         table.rows.iter().find_map(|row| {
             row.columns.iter().find_map(|column| Text::of(table, row, column, judge)?.weigh())
         })
     });
-    questions.collect()
+    doubts.collect()
 }
 
 /// A cell that differs and is no number, with the writes that have set it.
@@ -184,19 +184,19 @@ impl<'a> Text<'a> {
         if !novel.is_empty() {
             return None;
         }
-        let question = match self.repeated_by_other_work() {
-            Some(act) => self.question(RowBreach::Repeated, act),
+        let doubt = match self.repeated_by_other_work() {
+            Some(act) => self.in_doubt(RowBreach::Repeated, act),
             None if made.is_empty() && lacking.iter().all(|act| self.is_of_other_work(*act)) => {
-                self.question(RowBreach::Bystander, *lacking.first()?)
+                self.in_doubt(RowBreach::Bystander, *lacking.first()?)
             }
             None => None,
         };
-        question.map(|(violation, _)| violation)
+        doubt.map(|(violation, _)| violation)
     }
 
-    /// The question that blames an act, and whether the reference without the failed requests has the usual value.
+    /// The doubt that blames an act, and whether the reference without the failed requests has the usual value.
     /// `None` if that has the run's value.
-    fn question(&self, breach: RowBreach, act: usize) -> Option<(RowViolation, bool)> {
+    fn in_doubt(&self, breach: RowBreach, act: usize) -> Option<(RowViolation, bool)> {
         let Self { table, row, column, judge, .. } = *self;
         let without = judge.value_without_ended(table, row, column);
         let without = without.as_ref().map(Option::as_deref);

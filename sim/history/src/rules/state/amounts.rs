@@ -148,7 +148,7 @@ impl<'a> Amounts<'a> {
         let weighed = self.scale.weigh(difference);
         Some(StateViolation {
             breach: StateBreach::Repeated,
-            weight: if is_certain { weighed.weight } else { weighed.weight.min(Weight::Question) },
+            weight: if is_certain { weighed.weight } else { weighed.weight.min(Weight::Doubt) },
             write,
             is_against_experiment,
             ..weighed

@@ -1,7 +1,7 @@
 //! Judges the [state](crate::state) of a run beside that of one reference.
 //!
 //! For example, `GET /balance` says 90 where the reference says 95. A value that is doubled, lost or stale fails. What may be
-//! bookkeeping or the result of another right order raises a question. Work whose failure is on record is excused, but
+//! bookkeeping or the result of another right order raises a doubt. Work whose failure is on record is excused, but
 //! nothing that it has doubled.
 //!
 //! The rules of rows know more about SQL than a read shows, so a difference that the rows have too is left to them.
@@ -63,8 +63,8 @@ pub struct Circumstances<'a> {
     pub counts_once: bool,
     /// The works that other checks have excused, or have asked about.
     pub notices: &'a [Notice],
-    /// Whether one of those has a question, so that a doubt needs no second one.
-    pub has_question: bool,
+    /// Whether one of those has a doubt, so that a doubt needs no second one.
+    pub has_doubt: bool,
     pub experiment: Experiment<'a>,
     /// Whether a clock was set, so that data may have expired.
     pub has_clock_step: bool,

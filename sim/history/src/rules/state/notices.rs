@@ -15,7 +15,7 @@ use crate::state::{CollectionId, Difference, FieldDifference, PRESENCE, Source, 
 use crate::text::{Words, has_digit, words_of};
 
 /// Lowers the weight of what failed work lacks, but not that of a doubled number. A state that no reference has raises a
-/// question in its place.
+/// doubt in its place.
 pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>, writes: &SteadyWrites<'_>) {
     let Scale { run, reference, baseline, circumstances, .. } = *scale;
     let failures = scale.states[0].new_failures(scale.states[1]);
@@ -90,17 +90,17 @@ pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>, writes: &S
         }
         uncovered.weight = uncovered.weight.min(match worst {
             Cover::Own if !is_repeated => Weight::Note,
-            Cover::Own | Cover::Doubtful => Weight::Question,
+            Cover::Own | Cover::Doubtful => Weight::Doubt,
             Cover::None => Weight::Failure,
         });
-        if uncovered.weight == Weight::Question && (circumstances.has_question || asked.is_some()) {
+        if uncovered.weight == Weight::Doubt && (circumstances.has_doubt || asked.is_some()) {
             uncovered.weight = Weight::Note;
         }
         match asked {
             Some((marked, place)) if marked == index && uncovered.weight != Weight::Failure => {
                 violation.difference.fields.swap(0, place);
                 violation.breach = StateBreach::GivenUp;
-                violation.weight = Weight::Question;
+                violation.weight = Weight::Doubt;
             }
             _ => *violation = uncovered,
         }
@@ -109,10 +109,10 @@ pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>, writes: &S
     if judge.has_notices() || lenient.has_notices() && writes.has_offset() {
         doubts.extend(amounts.offsets());
     }
-    if circumstances.has_question || asked.is_some() {
+    if circumstances.has_doubt || asked.is_some() {
         doubts.retain(|violation| violation.weight == Weight::Failure);
     }
-    // They come first, because they say more than another question about the same number.
+    // They come first, because they say more than another doubt about the same number.
     all.splice(..0, doubts);
 }
 

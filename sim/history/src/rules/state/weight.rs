@@ -1,6 +1,6 @@
-//! Decides whether a difference in the state is a failure, a question or a note.
+//! Decides whether a difference in the state is a failure, a doubt or a note.
 //!
-//! A name may turn a failure into a question. Only that of an id can make a difference pass, and only as a gap in a sequence.
+//! A name may turn a failure into a doubt. Only that of an id can make a difference pass, and only as a gap in a sequence.
 
 use std::collections::BTreeSet;
 
@@ -33,7 +33,7 @@ const GAP_MAX: f64 = 100.0;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Weight {
     Note,
-    Question,
+    Doubt,
     Failure,
 }
 
@@ -138,7 +138,7 @@ impl Scale<'_> {
         } else if fields[0].path == PRESENCE && fields[0].own.iter().any(is_error)
             || fields.iter().any(is_graphql_error)
         {
-            (StateBreach::Unreadable, Weight::Question)
+            (StateBreach::Unreadable, Weight::Doubt)
         } else if fields.iter().all(|field| field.usual.is_empty()) {
             self.of_additions(id, fields)
         } else {
@@ -254,7 +254,7 @@ impl Scale<'_> {
                 && !self.is_stale(field),
             self.circumstances.has_clock_step && !is_sum,
         ];
-        if doubts.contains(&true) { Weight::Question } else { Weight::Failure }
+        if doubts.contains(&true) { Weight::Doubt } else { Weight::Failure }
     }
 
     /// The result for a collection that has everything of the reference, and more.
@@ -291,15 +291,15 @@ impl Scale<'_> {
             Source::File if has_record => Weight::Note,
             Source::Key if has_record && is_rest && is_copy => {
                 let weight = self.of_copy(id, fields);
-                if may_be_log { weight.min(Weight::Question) } else { weight }
+                if may_be_log { weight.min(Weight::Doubt) } else { weight }
             }
             Source::Key if has_record && (is_rest || !is_known && !is_of_client) => Weight::Note,
             Source::Key | Source::File if !has_record && !has_item => Weight::Note,
             // The reader of a journal may skip its repeated lines.
-            Source::File if fields[0].path.starts_with("lines") => Weight::Question,
-            _ if may_be_log || !is_of_client && id.source != Source::Read => Weight::Question,
+            Source::File if fields[0].path.starts_with("lines") => Weight::Doubt,
+            _ if may_be_log || !is_of_client && id.source != Source::Read => Weight::Doubt,
             _ if is_copy || is_race && is_known && is_of_client => Weight::Failure,
-            _ => Weight::Question,
+            _ => Weight::Doubt,
         };
         (if is_copy && !is_race { StateBreach::Repeated } else { StateBreach::Wrong }, weight)
     }
@@ -313,8 +313,8 @@ impl Scale<'_> {
             match (id.source, request.is_served_twice) {
                 (Source::Key, true) if has_its_data => Weight::Failure,
                 // A server may store an upload before it looks at the key, and never refer to it.
-                (_, true) => Weight::Question,
-                (Source::Key, false) if has_its_data => Weight::Question,
+                (_, true) => Weight::Doubt,
+                (Source::Key, false) if has_its_data => Weight::Doubt,
                 (_, false) => Weight::Note,
             }
         });
@@ -378,6 +378,6 @@ impl Scale<'_> {
                 difference.is_torn || is_missing || is_of_client() && !has_replicas
             }
         };
-        if is_certain { Weight::Failure } else { Weight::Question }
+        if is_certain { Weight::Failure } else { Weight::Doubt }
     }
 }

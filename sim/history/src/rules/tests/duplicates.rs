@@ -21,7 +21,7 @@ fn reminders(request_count: usize, senders: &[&str], gap_s: u64) -> Arc<History>
     }))
 }
 
-/// Whether each violation is a question.
+/// Whether each violation is a doubt.
 fn judge<const N: usize>(run: &History, usual: [&Arc<History>; N]) -> Vec<bool> {
     let baseline = Baseline::learn(usual.map(Arc::clone).into());
     duplicates::violations(run, &baseline).iter().map(|one| one.doubt.is_some()).collect()
@@ -37,7 +37,7 @@ fn a_duplicate_in_some_fault_free_runs_fails_and_leaves_the_rule_on() {
 }
 
 #[test]
-fn two_hosts_that_always_make_an_effect_raise_a_question() {
+fn two_hosts_that_always_make_an_effect_raise_a_doubt() {
     let both = reminders(1, &["left", "right"], 0);
     assert_eq!(judge(&both, [&both; 2]), [true]);
     let one_host = reminders(1, &["left", "left"], 0);

@@ -1,4 +1,4 @@
-//! Repeated effects, wrong values, and the questions about them.
+//! Repeated effects, wrong values, and the doubts about them.
 
 use holdover_standin::Route;
 
@@ -86,7 +86,7 @@ fn the_next_usual_effect_is_no_fallback() {
 }
 
 #[test]
-fn an_apology_on_the_same_route_is_a_question_until_the_route_is_declared() {
+fn an_apology_on_the_same_route_is_a_doubt_until_the_route_is_declared() {
     let receipt = r#"POST /mails {"to":"ann","text":"Your receipt"}"#;
     let run = [r#"POST /mails {"to":"ann","text":"Sorry for the delay"}"#, receipt];
     assert_eq!(judge(&[], sends(&[receipt]), sends(&run)), [(TWICE, Some(Doubt::OtherEffect))]);
@@ -106,7 +106,7 @@ fn an_item_may_move_to_another_batch_but_not_be_in_two() {
 }
 
 #[test]
-fn a_repeat_that_only_a_guess_excuses_is_a_question() {
+fn a_repeat_that_only_a_guess_excuses_is_a_doubt() {
     for (request, doubt, settled) in [
         (
             r#"POST /v1/messages {"model":"Corolla","to":"ann"}"#,
@@ -132,7 +132,7 @@ fn a_repeat_that_only_a_guess_excuses_is_a_question() {
 }
 
 #[test]
-fn what_a_method_or_a_protocol_promises_raises_no_question() {
+fn what_a_method_or_a_protocol_promises_raises_no_doubt() {
     for request in [
         r#"PUT /rules/staging {"to":"blue"}"#,
         r#"PUT /issues/7/labels ["bug"]"#,
@@ -249,7 +249,7 @@ fn a_lost_update_is_told_from_a_retry() {
 }
 
 #[test]
-fn an_epoch_is_a_question_and_a_failed_state_is_none() {
+fn an_epoch_is_a_doubt_and_a_failed_state_is_none() {
     let usual = [r#"PUT /rules/a {"to":"blue","epoch":1,"state":"live"}"#];
     let later = [usual[0], r#"PUT /rules/a {"to":"blue","epoch":2,"state":"live"}"#];
     assert_eq!(

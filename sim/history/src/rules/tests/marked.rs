@@ -150,7 +150,7 @@ fn each_attempt_at_a_call_that_is_always_refused_may_write() {
 }
 
 #[test]
-fn a_repeated_update_is_a_question_if_only_its_name_makes_it_one() {
+fn a_repeated_update_is_a_doubt_if_only_its_name_makes_it_one() {
     let guessed = r#"POST /orders/7/approve {"note":"c1"}"#;
     assert_eq!(doubts(&[&calls(&[&[guessed]])], &[guessed; 2]), [Some(Doubt::Update)]);
     let promised = r#"PUT /carts/7 {"note":"c1"}"#;
@@ -221,7 +221,7 @@ fn an_unusual_write_replaces_only_one_of_its_own_call() {
 }
 
 #[test]
-fn a_loss_among_clients_is_a_question_unless_an_order_or_a_batch_explains_it() {
+fn a_loss_among_clients_is_a_doubt_unless_an_order_or_a_batch_explains_it() {
     let mut calls = calls(&[&[FIRST], &[SECOND, MAIL]]);
     calls[1].client = 2;
     assert_eq!(doubts(&[&calls], &[FIRST, SECOND]), [Some(Doubt::OtherCall)]);

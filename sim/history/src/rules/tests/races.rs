@@ -96,7 +96,7 @@ fn judge_of(baseline: &Baseline) -> RaceJudge<'_> {
     RaceJudge::new(baseline, [Some(&A), Some(&B)], [0, 1_000_000_000])
 }
 
-/// That of a question ends with `?`.
+/// That of a doubt ends with `?`.
 fn name(violation: Option<RaceViolation>) -> String {
     let Some(violation) = violation else { return "holds".into() };
     let name = match violation.breach {
@@ -214,7 +214,7 @@ fn a_refused_request_may_leave_rows_but_not_undo_its_rival() {
 }
 
 #[test]
-fn a_name_alone_makes_no_difference_a_question() {
+fn a_name_alone_makes_no_difference_a_doubt() {
     let differ = |own, usual| verdict(&ends(own), [&ends(usual); 2]);
     assert_eq!(differ("pages: id version, 7 2", "pages: id version, 7 3"), "pages");
     let logged =
@@ -228,7 +228,7 @@ fn a_name_alone_makes_no_difference_a_question() {
 }
 
 #[test]
-fn a_queue_may_count_its_claims_and_a_second_job_is_a_question() {
+fn a_queue_may_count_its_claims_and_a_second_job_is_a_doubt() {
     let usual = ends("jobs: id task claims, 1 mail 1");
     let queue = usual.beside_job("UPDATE jobs SET claims");
     let reclaimed = ends("jobs: id task claims, 1 mail 2");
@@ -263,7 +263,7 @@ fn a_redirect_without_its_write_may_have_flashed_an_error() {
 }
 
 #[test]
-fn a_third_job_on_the_same_table_makes_a_question() {
+fn a_third_job_on_the_same_table_makes_a_doubt() {
     let usual = member("Ann 100");
     let own = member("Ann 0").beside_job("UPDATE members");
     assert_eq!(verdict(&own, [&usual; 2]), "members?");
@@ -320,7 +320,7 @@ fn a_lost_amount_fails_whatever_the_name_of_its_table() {
 }
 
 #[test]
-fn a_store_of_sessions_raises_at_most_a_question() {
+fn a_store_of_sessions_raises_at_most_a_doubt() {
     let session = |values| ends(&format!("sessions: id data busy_ms, 1 {values}"));
     let usual = session("cart+theme 8");
     let alone = [session("cart 4"), session("theme 4")];
@@ -340,7 +340,7 @@ fn a_session_may_have_another_order_than_the_results() {
 }
 
 #[test]
-fn further_rows_in_a_log_raise_a_question() {
+fn further_rows_in_a_log_raise_a_doubt() {
     let log = |rows| ends(rows).after(&["UPDATE pages SET text", "INSERT audit_log"]);
     let usual = log("audit_log: action, edit");
     assert_eq!(verdict(&log("audit_log: action, edit, edit"), [&usual; 2]), "audit_log?");
@@ -444,7 +444,7 @@ fn a_refused_webhook_is_owed_only_if_its_provider_retries() {
 }
 
 #[test]
-fn a_late_webhook_that_overwrites_a_session_raises_a_question() {
+fn a_late_webhook_that_overwrites_a_session_raises_a_doubt() {
     let usual = ends("sessions: id state, 1 closed");
     let own = ends("sessions: id state, 1 open");
     assert_eq!(

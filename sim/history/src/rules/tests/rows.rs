@@ -23,7 +23,7 @@ fn handles<'a>(link: Link, steps: &'a [&str]) -> impl Fn(&mut Script) + 'a {
     }
 }
 
-/// The kind of each violation. That of a question ends with `?`.
+/// The kind of each violation. That of a doubt ends with `?`.
 fn judge_with(
     own: &History,
     usual: [History; 2],
@@ -110,7 +110,7 @@ fn a_gap_in_a_sequence_moves_each_later_number() {
 }
 
 #[test]
-fn a_doubled_amount_fails_and_a_count_of_attempts_is_a_question() {
+fn a_doubled_amount_fails_and_a_count_of_attempts_is_a_doubt() {
     let twice = |usual, own| judge((&[usual], &[GRANT]), (&[own], &[GRANT, GRANT]));
     assert_eq!(twice("users: id credits, 1 100", "users: id credits, 1 200"), ["repeated"]);
     assert_eq!(twice("users: id stock, 1 9", "users: id stock, 1 8"), ["repeated"]);
@@ -230,7 +230,7 @@ fn a_table_that_servers_write_without_a_request_is_not_compared() {
 }
 
 #[test]
-fn a_second_line_in_a_log_is_a_question_only_beside_other_work() {
+fn a_second_line_in_a_log_is_a_doubt_only_beside_other_work() {
     let twice = |steps: &[&str]| {
         let own: Side<'_> = (&["audit_log: what, login, login"], &steps.repeat(2));
         judge((&["audit_log: what, login"], steps), own)
@@ -241,7 +241,7 @@ fn a_second_line_in_a_log_is_a_question_only_beside_other_work() {
 }
 
 #[test]
-fn a_second_row_is_a_question_from_a_trigger_and_a_failure_from_the_statement_itself() {
+fn a_second_row_is_a_doubt_from_a_trigger_and_a_failure_from_the_statement_itself() {
     let twice = |write: &str| {
         let job = "jobs: id state, 1 done";
         let submit = "INSERT jobs | mug";
@@ -363,7 +363,7 @@ fn a_row_that_has_only_ids_is_doubled_if_those_repeat() {
 }
 
 #[test]
-fn a_skipped_state_is_a_question_if_the_last_one_is_reached() {
+fn a_skipped_state_is_a_doubt_if_the_last_one_is_reached() {
     let [wait, finish] =
         ["UPDATE tasks SET state awaits | waiting", "UPDATE tasks SET state | done"];
     let usual: Side<'_> = (&["tasks: id state awaits, 1 done child"], &[wait, finish]);

@@ -1,4 +1,4 @@
-//! A sweep's question has a plan, whose replay asks it again.
+//! A run that only a guess makes right has an outcome, with its evidence and a plan that replays it.
 
 use std::panic::catch_unwind;
 use std::process::Command;
@@ -23,16 +23,16 @@ fn after<'a>(report: &'a str, label: &str) -> &'a str {
 
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
-fn the_question_of_a_shard_or_a_merge_replays_and_stays_out_of_the_corpus() {
+fn the_doubt_of_a_merge_replays_and_stays_out_of_the_corpus() {
     use std::fs;
 
-    use super::{holdover, holdover_with, json};
+    use super::{holdover_with, json};
 
     require_python!();
     let folder = folder();
     let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
     let run = |command: &str, code: i32| {
-        let output = holdover(folder.path(), &command.split(' ').collect::<Vec<_>>());
+        let output = holdover_with(folder.path(), &command.split(' ').collect::<Vec<_>>(), &[]);
         assert_exits(&output, code, command);
         output
     };
@@ -54,31 +54,30 @@ while True:
     );
     write("holdover.toml", system);
     write("job.py", &job);
-    let shard = run("sweep --seeds 4 --shard 1/1 --json", 0);
+    let shard = run("sweep --seeds 4 --shard 1/1 --json", 1);
     write("shard.json", &text(&shard.stdout));
-    let asked = &json(&shard)["questions"][0];
-    assert!(asked["plan_faults"][0].as_str().unwrap().contains("`POST /search`"), "{asked}");
+    let open = &json(&shard)["outcomes"]["open"][0];
+    assert!(open["faults"][0].as_str().unwrap().contains("`POST /search`"), "{open}");
+    assert!(open["evidence"][0].as_str().unwrap().contains("times on api, but once"), "{open}");
 
     let seeds = folder.path().join("seeds");
     fs::remove_dir_all(&seeds).unwrap();
-    assert_eq!(json(&run("merge shard.json --json", 0))["questions"][0], *asked);
-    let report = text(&run("merge shard.json", 0).stdout);
-    assert_eq!(after(&report, "saved as "), asked["saved"]);
-    assert_eq!(fs::read_dir(seeds.join("questions")).unwrap().count(), 1);
+    assert_eq!(json(&run("merge shard.json --json", 1))["outcomes"]["open"][0], *open);
+    let report = text(&run("merge shard.json", 1).stdout);
+    assert!(report.contains("repeated, which is right only if it changes nothing"), "{report}");
+    assert_eq!(fs::read_dir(seeds.join("outcome-plans")).unwrap().count(), 1);
     assert!(holdover::sweep::Corpus::load(&seeds).unwrap().plans().is_empty());
-    let unsaved = holdover_with(folder.path(), &["merge", "shard.json", "--save", "job.py"], &[]);
-    assert_exits(&unsaved, 1, "a merge whose question is not accepted");
-    assert!(after(&text(&unsaved.stdout), "not saved: ").contains("job.py"));
 
     let replay = format!("{} --json", after(&report, "replay with: holdover "));
-    let replayed = json(&run(&replay, 0));
+    let replayed = json(&run(&replay, 1));
     assert_eq!(replayed["same_digest"], true);
-    for key in ["question", "site", "faults", "evidence", "if_yes", "if_no"] {
-        assert_eq!(replayed["questions"][0][key], asked[key], "{key}");
+    for key in ["differences", "evidence"] {
+        assert_eq!(replayed["outcomes"][0][key], open[key], "{key}");
     }
-    write("holdover.toml", &[system, asked["if_yes"].as_str().unwrap()].concat());
-    assert!(json(&run(&replay, 0))["questions"].is_null());
-    write("holdover.toml", &[system, asked["if_no"].as_str().unwrap()].concat());
+    let route = "[[hosts.api.routes]]\nrequest = 'POST /search'\neffect = ";
+    write("holdover.toml", &[system, route, "false"].concat());
+    assert!(json(&run(&replay, 0))["outcomes"].is_null());
+    write("holdover.toml", &[system, route, "true"].concat());
     assert_eq!(json(&run(&replay, 1))["finding"], "effect-once");
 }
 
@@ -89,7 +88,7 @@ async fn search() -> std::io::Result<u8> {
 }
 
 #[test]
-fn the_question_of_a_rust_test_replays_with_its_printed_command() {
+fn the_doubt_of_a_rust_test_replays_with_its_printed_command() {
     let sweep = || {
         let shop = holdover::system("shop", |world| {
             world.client("job", || async {
@@ -106,17 +105,15 @@ fn the_question_of_a_rust_test_replays_with_its_printed_command() {
     }
     let report = *catch_unwind(sweep).unwrap_err().downcast::<String>().unwrap();
     assert!(after(&report, "fault: ").contains("`POST /search`"), "{report}");
-    assert!(after(&report, "site: ").contains("POST /search"), "{report}");
     let command = after(&report, "replay with: HOLDOVER_REPLAY=");
     let output = Command::new(std::env::current_exe().unwrap())
-        .env("HOLDOVER_REPLAY", after(&report, "saved as "))
-        .env("HOLDOVER_ACCEPT", "1")
+        .env("HOLDOVER_REPLAY", command.split(' ').next().unwrap())
         .args(command.split_once(" -- ").unwrap().1.split(' '))
         .output()
         .unwrap();
-    assert_exits(&output, 0, command);
-    let replayed = text(&output.stdout);
-    assert_eq!(after(&replayed, "QUESTION "), after(&report, "QUESTION "));
-    assert_eq!(after(&replayed, "verdict "), "an open question");
+    assert_exits(&output, 101, command);
+    let replayed = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(after(&replayed, "REVIEW ")[..6], after(&report, "REVIEW ")[..6]);
+    assert_eq!(after(&replayed, "verdict "), "an outcome that needs review");
     assert!(replayed.contains("same digest, same verdict"), "{replayed}");
 }
