@@ -52,9 +52,9 @@ fn a_static_counter_withholds_holds_and_names_isolation() {
     static NEXT: AtomicU64 = AtomicU64::new(1);
     let next_number = || NEXT.fetch_add(1, Ordering::Relaxed);
     let outcome = Sweep::new(Shop(next_number)).runs(20).jobs(1).run();
-    let parts = ["PARTIAL", "differ, first on till", "survives in a `static`", "`.isolated()`"];
+    let parts = ["UNDECIDED", "differ, first on till", "survives in a `static`", "`.isolated()`"];
     assert_says(&terminal::summary(&outcome), &parts);
-    assert!(outcome.holds(), "the state may be harmless");
+    assert!(outcome.failures.is_empty(), "the state may be harmless");
     assert!(!strict_sweep(next_number).holds());
     assert!(strict_sweep(|| 1).holds());
 }

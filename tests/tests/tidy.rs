@@ -370,6 +370,7 @@ const LAYERS: &[&str] = &[
     "count",
     "cargo",
     "test_output",
+    "setting_text",
     "policy",
     "wire",
     "situation",

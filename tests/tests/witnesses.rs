@@ -52,7 +52,7 @@ fn write_after(takeover: Takeover, epoch: u64) {
 fn assert_verdict(sweep: &Sweep, verdict: &str, expected: &[&str]) -> String {
     let outcome = sweep.run();
     let summary = terminal::summary(&outcome);
-    assert_eq!(outcome.holds(), verdict != "FAILS", "{summary}");
+    assert_eq!(outcome.holds(), verdict == "HOLDS", "{summary}");
     assert!(summary.contains(&format!("{verdict} jobs")), "{summary}");
     for text in expected {
         assert!(summary.contains(text), "no {text:?} in {summary}");
@@ -179,12 +179,12 @@ fn each_fence_needs_its_own_receipt() {
     }
     assert_verdict(&sweep(from(FencedFrom::FirstWrite), only_effects), "HOLDS", &[]);
     let only_expiry = Guarantee { expiry: true, ..from(FencedFrom::Never) };
-    assert_verdict(&sweep(only_expiry, only_effects), "PARTIAL", &["both `lease-ended` and"]);
+    assert_verdict(&sweep(only_expiry, only_effects), "UNDECIDED", &["both `lease-ended` and"]);
     assert!(sweep(from(FencedFrom::Never), only_effects).strict().run().holds());
 }
 
 #[test]
-fn a_sweep_without_a_takeover_is_partial() {
+fn a_sweep_without_a_takeover_is_undecided() {
     let one_holder = || {
         takeover(RESOURCE, "app-1", 1);
         effect(1);
@@ -192,7 +192,7 @@ fn a_sweep_without_a_takeover_is_partial() {
         takeover("job-2", "app-2", 2);
     };
     let expected = "NOT CHECKED: no-stale-effect, because no resource with effects was taken over";
-    assert_verdict(&sweep(fence(), one_holder), "PARTIAL", &[expected]);
+    assert_verdict(&sweep(fence(), one_holder), "UNDECIDED", &[expected]);
     assert!(!sweep(fence(), one_holder).strict().run().holds());
     let selected = || Invariants::claiming(fence()).only(&[InvariantId::NoStaleEffect]);
     assert_verdict(
@@ -212,10 +212,14 @@ fn a_claim_about_ended_leases_needs_such_an_end() {
     };
     let expiry = Guarantee { expiry: true, ..fence() };
     assert_verdict(&sweep(expiry, ending("expired")), "HOLDS", &[]);
-    assert_verdict(&sweep(expiry, ending("released")), "PARTIAL", &["`Guarantee::expiry`"]);
+    assert_verdict(&sweep(expiry, ending("released")), "UNDECIDED", &["`Guarantee::expiry`"]);
     let revocation = Guarantee { revocation: true, ..fence() };
     assert_verdict(&sweep(revocation, ending("released")), "HOLDS", &[]);
-    assert_verdict(&sweep(revocation, ending("expired")), "PARTIAL", &["`Guarantee::revocation`"]);
+    assert_verdict(
+        &sweep(revocation, ending("expired")),
+        "UNDECIDED",
+        &["`Guarantee::revocation`"],
+    );
 }
 
 fn grant(worker: &str, epoch: u64) {
@@ -235,12 +239,12 @@ fn a_write_that_matches_no_grant_is_no_takeover() {
         })
     };
     assert_verdict(&granting("app-2"), "HOLDS", &[]);
-    assert_verdict(&granting("10.0.0.2"), "PARTIAL", &["is that of a successor"]);
+    assert_verdict(&granting("10.0.0.2"), "UNDECIDED", &["is that of a successor"]);
     assert_verdict(&granting("\"app-2\""), "FAILS", &["has quotes in its `worker`"]);
 }
 
 #[test]
-fn takeovers_without_effects_are_partial() {
+fn takeovers_without_effects_are_undecided() {
     let without_effects = || {
         for epoch in [1, 2] {
             grant("app", epoch);
@@ -249,7 +253,7 @@ fn takeovers_without_effects_are_partial() {
     };
     assert_verdict(
         &sweep(fence(), without_effects),
-        "PARTIAL",
+        "UNDECIDED",
         &["no `effect-committed` was logged"],
     );
 }
@@ -258,7 +262,7 @@ fn takeovers_without_effects_are_partial() {
 fn a_selected_rule_that_is_not_claimed_earns_no_pass() {
     let selected = || Invariants::claiming(fence()).only(&[InvariantId::NoForgedEpoch]);
     let sweep = logging(|| effect(1)).rule(selected).sweep().runs(1);
-    assert_verdict(&sweep, "PARTIAL", &["the guarantee does not claim it"]);
+    assert_verdict(&sweep, "UNDECIDED", &["the guarantee does not claim it"]);
 }
 
 #[test]

@@ -202,10 +202,13 @@ fn a_saved_plan_that_still_fails_is_one_annotation_at_its_line() {
 }
 
 #[test]
-fn unchecked_work_is_a_warning() {
+fn unchecked_work_is_a_warning_once_it_is_accepted() {
     require_python!();
     let runner = Runner::new(&APP.replace("{})", "{'Key': '7'})"));
-    let sweep = runner.holdover(&["sweep", "shop/holdover.toml", "--seeds", "2", "--json"], 0);
+    let arguments = ["sweep", "shop/holdover.toml", "--seeds", "2", "--json"];
+    assert_eq!(json(&runner.holdover(&arguments, 1))["verdict"], "undecided");
+    runner.holdover(&["review", "--accept", "all"], 0);
+    let sweep = runner.holdover(&arguments, 0);
     assert_eq!(json(&sweep)["verdict"], "partial");
     let warning = "::warning title=holdover::NOT CHECKED: a crash or a retry of the work that app does in its own process";
     assert_eq!(commands(&sweep), [warning]);

@@ -68,13 +68,13 @@ fn each_path_of_a_route_gets_its_own_faults() {
 }
 
 #[test]
-fn the_tests_that_are_left_out_are_named_and_a_failing_one_withholds_the_pass() {
+fn the_tests_that_are_left_out_are_named_and_a_failing_one_is_a_gap() {
     require_python!();
     let listing =
         "printf 'test::dependent\\\\n test::buy\\\\ntest::unit\\\\ntest::renew\\\\n4 tests\\\\n'";
     let each = format!("{{ command = ['sh', '-c', \"{listing}\"], matching = '::' }}");
     let project = shop("lose-response", "", &each);
-    let [summary, _] = output(&project, "sweep --depth effects --strict", 1);
+    let [summary, _] = output(&project, "sweep --depth effects --strict", 0);
     let summary = summary.split_whitespace().collect::<Vec<_>>().join(" ");
     for part in [
         "fail alone, and were left out: test::dependent.",

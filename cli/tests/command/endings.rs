@@ -8,6 +8,8 @@ use super::host_keys::assert_has;
 use super::light_http::write_script;
 use super::{folder, holdover_with, text};
 
+const NO_LIMITS: &str = "reject a request bank -> outside with HTTP 503 at GET /limits";
+
 /// The report of a command, on one line. No outcome has been accepted.
 fn report(workload: &str, is_fixed: bool, arguments: &[&str]) -> String {
     let folder = folder();
@@ -42,10 +44,25 @@ fn runs(workload: &str, fault: &str) -> [String; 2] {
 #[test]
 fn a_retry_that_is_still_in_progress_after_a_day_never_finishes() {
     require_python!();
-    let [bug, fix] =
-        runs("checkout", "reject a request bank -> outside with HTTP 503 at GET /limits");
+    let [bug, fix] = runs("checkout", NO_LIMITS);
     assert_has(&bug, "FAILS bank: work-finishes");
     assert_has(&fix, "HOLDS bank");
+}
+
+#[test]
+fn the_work_of_a_retry_that_is_accepted_after_a_day_is_compared() {
+    require_python!();
+    let [bug, fix] = runs("transfer", NO_LIMITS);
+    assert_has(&bug, "bank accounts.cents higher");
+    assert_has(&fix, "HOLDS bank");
+}
+
+#[test]
+fn a_lasting_conflict_after_a_recorded_failure_is_an_outcome() {
+    require_python!();
+    let report = report("abort", false, &["run", "--fault", NO_LIMITS]);
+    assert_has(&report, "bank POST /abort its retry still gets a conflict after a day");
+    assert_has(&report, "UNDECIDED bank");
 }
 
 #[test]
@@ -58,11 +75,12 @@ fn a_job_must_not_give_up_a_row_whose_effect_has_landed() {
 }
 
 #[test]
-fn only_the_effect_of_a_start_up_counts_once_for_each_boot() {
+fn only_the_effect_of_a_start_up_is_an_outcome_after_a_restart() {
     require_python!();
     let [bug, fix] = runs("notice", "kill bank, restart after 1s after POST /notice");
     assert_has(&bug, "FAILS bank: effect-once");
-    assert_has(&fix, "HOLDS bank");
+    assert_has(&fix, "outside POST /messages took effect again");
+    assert_has(&fix, "UNDECIDED bank: 1 outcome");
 }
 
 #[test]

@@ -41,7 +41,7 @@ pub(super) fn assert_run(folder: &Path, fault: &str, code: i32, parts: &[&str]) 
     assert_output(folder, &["run", "--fault", fault], code, parts);
 }
 
-/// The report of a run with one fault, whose outcome nobody has accepted.
+/// Checks the report of a run with one fault, for a user who has accepted no outcome.
 #[track_caller]
 pub(super) fn assert_undecided(folder: &Path, fault: &str, part: &str) {
     let output = super::holdover_with(folder, &["run", "--fault", fault], &[]);

@@ -99,7 +99,7 @@ fn a_kind_that_is_never_logged_is_named() {
     let outcome = designed(config).without_core_faults().sweep().jobs(1).runs(3).run();
     let summary = terminal::summary(&outcome);
     assert!(
-        outcome.holds() && summary.contains("NOT CHECKED: every-operation-settles, because a receipt `status-changed` is missing in 3 of 3 runs") && !summary.contains("HOLDS"),
+        summary.contains("UNDECIDED") && summary.contains("NOT CHECKED: every-operation-settles, because a receipt `status-changed` is missing in 3 of 3 runs") && !summary.contains("HOLDS"),
         "{summary}"
     );
 }
@@ -138,7 +138,11 @@ fn a_recovered_server_settles_the_receipts_that_it_has_lost() {
         let summary = terminal::summary(&sweep.runs(150).all_core_faults().run());
         let verdict = summary.lines().last().unwrap();
         assert_eq!(verdict.starts_with("HOLDS"), recovers_receipts, "{summary}");
-        assert_eq!(verdict.contains("a missing receipt"), !recovers_receipts, "{summary}");
+        assert_eq!(
+            summary.contains("Not checked: a missing receipt"),
+            !recovers_receipts,
+            "{summary}"
+        );
     }
 }
 

@@ -162,7 +162,8 @@ fn hosts_that_capture_shared_memory_keep_it() {
         });
     }));
     assert_says(&outcome, "were isolated: user, worker-1, worker-2.");
-    assert!(outcome.holds(), "{}", terminal::summary(&outcome));
+    assert_says(&outcome, "Not checked: state that outlives a run");
+    assert!(outcome.failures.is_empty(), "{}", terminal::summary(&outcome));
     assert!(
         boots.load(SeqCst) >= outcome.runs && receiver.try_iter().count() as u64 >= outcome.runs
     );

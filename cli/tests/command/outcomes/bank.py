@@ -29,13 +29,18 @@ def call(method, path, body=""):
 
 
 def checkout(db, _):
-    """Without the fix, the key of a failed attempt stays reserved."""
-    if IS_FIXED:
-        db.execute("DELETE FROM intents WHERE state = 'processing' AND started_at < ?", [time.time() - 3600])
+    """Without the fix, the key of a failed attempt stays reserved. That of a transfer expires, which then counts twice."""
+    expired = 0
+    if IS_FIXED or WORKLOAD == "transfer":
+        old = [time.time() - 3600]
+        expired = db.execute("DELETE FROM intents WHERE state = 'processing' AND started_at < ?", old).rowcount
     if not db.execute("INSERT OR IGNORE INTO intents VALUES ('k', 'processing', ?, NULL)", [int(time.time())]).rowcount:
         return 200 if db.execute("SELECT 1 FROM intents WHERE state = 'done'").fetchone() else 409
     if not call("GET", "/limits"):
+        if WORKLOAD == "abort":
+            db.execute("UPDATE intents SET state = 'aborted'")
         return 500
+    db.execute("UPDATE accounts SET cents = cents + ?", [1000 if expired and not IS_FIXED else 500])
     db.execute("UPDATE intents SET state = 'done'")
     return 200
 
@@ -84,7 +89,7 @@ def serve():
             call("POST", "/messages", json.dumps({"text": "ann has paid"}))
         return 200
 
-    handler = {"checkout": checkout, "refund": refund, "deposit": deposit, "order": order, "notice": notice}[WORKLOAD]
+    handler = {"refund": refund, "deposit": deposit, "order": order, "notice": notice}.get(WORKLOAD, checkout)
     Server(lambda incoming: incoming.respond(200 if incoming.path == "/login" else handler(db, incoming))).serve_forever()
 
 

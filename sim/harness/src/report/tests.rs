@@ -74,10 +74,11 @@ fn last_line(results: &Results) -> String {
 
 /// Whether the sweep passes by its exit code, by its test cases and by its page.
 fn passes(results: &Results) -> [bool; 3] {
+    let page = html::of_results(results);
     [
         results.holds(),
         case::of_results(results).iter().all(|case| !matches!(case.came, Came::Failed { .. })),
-        !html::of_results(results).contains("the sweep did not pass"),
+        !["the sweep did not pass", "but undecided"].iter().any(|words| page.contains(words)),
     ]
 }
 

@@ -289,12 +289,12 @@ mod tests {
             });
         });
         // One payment gets two operation ids, which violates a claim of stable identity.
-        let holds = |stable_identity| {
+        let fails = |stable_identity| {
             let claims = Guarantee { stable_identity, ..Guarantee::default() };
             let rule = move || Invariants::claiming(claims).only(&[OneOperationPerIntent]);
-            shop.clone().rule(rule).sweep().runs(1).run().holds()
+            !shop.clone().rule(rule).sweep().runs(1).run().failures.is_empty()
         };
-        assert_eq!((holds(true), holds(false)), (false, true));
+        assert_eq!((fails(true), fails(false)), (true, false));
     }
 
     #[test]

@@ -14,8 +14,6 @@ use crate::review::gap_name;
 use crate::search::BlindSpot;
 use crate::stand_in::facts::{Fact, ServerState};
 
-const NO_RULE: &str = "no rule";
-
 fn gap(gap: Gap, host: &str, subject: &str) -> Outcome {
     Outcome::of_check(host, subject, Change::Unchecked(gap))
 }
@@ -33,16 +31,26 @@ impl Results {
 
     /// Names all that withholds `HOLDS`, apart from untried core faults.
     pub(crate) fn reservations(&self) -> Vec<String> {
-        let mut names = Vec::from_iter(self.lacks_rule().then(|| NO_RULE.into()));
+        let mut names = self.tolerated_gaps();
         names.extend(self.lacking_witnesses().chain(self.gaps()).filter_map(|one| name(&one)));
         names
     }
 
-    /// Names the reservations that are no outcomes. A client's own `assert!` may be all that a Rust test needs.
+    /// Names the reservations that are no outcomes.
     pub(crate) fn unreviewable_gaps(&self) -> Vec<String> {
-        let mut names = Vec::from_iter(self.lacks_rule().then(|| NO_RULE.into()));
+        let mut names = self.tolerated_gaps();
         if self.may_yet_find_witness() {
             names.extend(self.lacking_witnesses().filter_map(|one| name(&one)));
+        }
+        names
+    }
+
+    /// A client's own `assert!` may be all that a Rust test needs. And the statics that other tests have filled depend on
+    /// the order of the tests, which must not change an exit code.
+    fn tolerated_gaps(&self) -> Vec<String> {
+        let mut names = Vec::from_iter(self.lacks_rule().then(|| "no rule".into()));
+        if let Some(spot @ BlindSpot::EarlierStatics) = self.surviving_state() {
+            names.push(spot.title());
         }
         names
     }
@@ -73,7 +81,9 @@ impl Results {
             }
         }
         gaps.extend(self.unreached_stand_ins().iter().map(|host| gap(Gap::NoRequest, host, "")));
-        gaps.extend(self.surviving_state().map(|_| gap(Gap::SurvivingState, "", "")));
+        if let Some(BlindSpot::SurvivingState(_)) = self.surviving_state() {
+            gaps.push(gap(Gap::SurvivingState, "", ""));
+        }
         let tests = self.failing_tests().unwrap_or_default();
         gaps.extend(tests.iter().map(|test| gap(Gap::FailingTest, "", test)));
         gaps.extend(self.unread_state().map(|(host, data)| gap(Gap::FailedReading, host, data)));

@@ -140,8 +140,6 @@ pub enum Excuse {
     OtherResponse(String),
     /// The later request with this label has cancelled the work.
     Cancelled(String),
-    /// Each start of its host makes the write, and the host has been restarted.
-    StartUp,
     Guess(Doubt),
 }
 

@@ -5,7 +5,7 @@
 //!
 //! 1. Its check has given an excuse other than a guess: a note.
 //! 2. It is a known failure: the run continues.
-//! 3. Its check finds a [costly excuse](Check::excuse): a note.
+//! 3. Its check finds a [costly excuse](Check::excuse): a note, or a doubt if that is a guess.
 //! 4. A guess excuses it: a doubt, which the user must review as an [outcome](crate::outcome).
 //! 5. Otherwise the run fails.
 
@@ -18,7 +18,6 @@ use super::outcome::{Halt, Outcome, Remark};
 use super::rule::{DefaultRule, RuleId};
 use super::table::{self, IfHalted, Setup, Stage};
 use super::takeover::Takeover;
-use crate::outside::OutsideWrite;
 use crate::rules::missing::Notice;
 use crate::rules::{Doubt, keys};
 
@@ -34,6 +33,7 @@ pub struct Driver {
     /// The index of the check that has failed the run.
     failed: Option<usize>,
     has_finished_jobs: bool,
+    has_retried_late: bool,
 }
 
 /// One check and its results.
@@ -68,7 +68,12 @@ impl Driver {
 
     pub(super) fn with_checks(checks: Vec<(Stage, Box<dyn Check>)>) -> Self {
         let ledgers = checks.into_iter().map(|(stage, check)| Ledger::new(stage, check));
-        Self { ledgers: ledgers.collect(), failed: None, has_finished_jobs: false }
+        Self {
+            ledgers: ledgers.collect(),
+            failed: None,
+            has_finished_jobs: false,
+            has_retried_late: false,
+        }
     }
 
     /// Adds the check of a takeover, which exists only once its experiment is over.
@@ -143,7 +148,7 @@ impl Driver {
         let mut look = Look::at(run, moment, self.has_finished_jobs);
         for Excused { anomaly, excuse } in others.flat_map(|other| &other.excused) {
             // It says nothing about any request's work.
-            if *excuse == Excuse::StartUp {
+            if *excuse == Excuse::Guess(Doubt::StartUp) {
                 continue;
             }
             let notices = anomaly.notices.as_ref().map(|notices| notices.to_vec());
@@ -289,6 +294,7 @@ impl Driver {
         if !self.ledgers[index].check.prepare_last(&look)? {
             return Ok(None);
         }
+        self.has_retried_late = true;
         Ok(self.failures(index, run, Moment::Recovery)?.into_iter().next())
     }
 
@@ -338,12 +344,9 @@ impl Driver {
         self.ledgers.iter().flat_map(|ledger| &ledger.excused)
     }
 
-    /// The writes that only restarts have repeated.
-    pub fn start_up_writes(&self) -> impl Iterator<Item = &OutsideWrite> {
-        self.excused().filter_map(|Excused { anomaly, excuse }| match (&anomaly.evidence, excuse) {
-            (Evidence::Writes { pair, .. }, Excuse::StartUp) => Some(&pair[1]),
-            _ => None,
-        })
+    /// Whether a refused retry has been sent again after the skipped time, so that the state has changed since the checks.
+    pub fn has_retried_late(&self) -> bool {
+        self.has_retried_late
     }
 
     pub fn remarks(&self) -> impl Iterator<Item = &Remark> {

@@ -84,7 +84,8 @@ impl Check for Effects {
         let Evidence::Writes { breach: Breach::Repeated { .. }, pair } = &anomaly.evidence else {
             return None;
         };
-        start_up::is_once_per_boot(&pair[1], &run.history(), run).then_some(Excuse::StartUp)
+        let is_start_up = start_up::is_once_per_boot(&pair[1], &run.history(), run);
+        is_start_up.then_some(Excuse::Guess(rules::Doubt::StartUp))
     }
 }
 

@@ -17,20 +17,17 @@ use crate::baseline::Baseline;
 use crate::comparison::is_generated;
 use crate::history::History;
 use crate::outcome::{Change, Client, Comparer, Difference, Found, Gap, Kind, Outcome};
-use crate::outside::OutsideWrite;
 use crate::rules::{copies, retries};
 use crate::snapshot::{Collection, CollectionKind};
 
 /// A run that has passed its checks.
 pub struct Ending<'a> {
     pub run: &'a dyn Run,
-    /// The run with the rows and the state that its checks have read last. `None` if it has passed only after skipped time.
+    /// The run with the rows and the state that its checks have read last. `None` if it has passed or been retried after skipped time.
     pub settled: Option<Arc<History>>,
     /// Whether it has skipped time since.
     pub has_looked_ahead: bool,
     pub race: Option<&'a Race>,
-    /// The writes that each boot makes, and that restarts have repeated.
-    pub start_up_writes: Vec<&'a OutsideWrite>,
 }
 
 /// A reference with which a run may end.
@@ -65,9 +62,6 @@ impl Ending<'_> {
             let mut found = comparer.compare_beside(run, &allowed.history, drift);
             if self.settled.is_none() {
                 found.remove_expiring();
-            }
-            for write in &self.start_up_writes {
-                found.remove_duplicates_of(write);
             }
             found
         };

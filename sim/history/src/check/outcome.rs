@@ -21,7 +21,7 @@ pub struct Outcome {
     pub(super) confirmation: Option<Seed>,
     /// Whether it has shown what a retry makes of the rows that lagged behind their effects.
     pub(super) is_settled: bool,
-    /// Whether a conflict that no reference has keeps a retry from doing its work.
+    /// Whether a retry has got a conflict that no reference has.
     pub(super) is_refused: bool,
     /// Whether a check without rules of its own could not judge the run.
     pub(super) is_unsure: bool,
@@ -104,6 +104,11 @@ pub enum Remark {
         server: Arc<str>,
         request: String,
         status: u16,
+    },
+    /// This retry still gets a conflict after all the skipped time.
+    LastingRefusal {
+        server: Arc<str>,
+        request: String,
     },
     /// A server has accepted a used id with another payload, in a system without a destination.
     AcceptedChange {

@@ -65,10 +65,49 @@ impl Failed {
         self.calls.iter().map(|call| &self.before.operations[*call]).collect()
     }
 
-    fn remark(&self, reason: NotJudged) -> Option<Remark> {
+    fn server_and_label(&self) -> Option<(Arc<str>, String)> {
         let request = self.requests()[0];
-        let server = Arc::clone(&request.peer.as_ref()?.role);
-        Some(Remark::UnjudgedRetry { server, request: request.label().into(), reason })
+        Some((Arc::clone(&request.peer.as_ref()?.role), request.label().into()))
+    }
+
+    fn remark(&self, reason: NotJudged) -> Option<Remark> {
+        let (server, request) = self.server_and_label()?;
+        Some(Remark::UnjudgedRetry { server, request, reason })
+    }
+
+    fn compare(
+        &self,
+        look: &Look<'_>,
+        references: &dyn References,
+        is_last: bool,
+    ) -> Result<Outcome, NotJudged> {
+        let Some(cleanup) = &self.cleanup else {
+            return Comparison::of(self, look, references, is_last);
+        };
+        let (earlier, references) =
+            look.before(cleanup, &self.calls).ok_or(NotJudged::NoReference)?;
+        Comparison::of(self, &earlier, &*references, false)
+    }
+
+    /// Whether a retry has got a conflict that it gets in no reference, neither as a duplicate nor as a late first attempt.
+    /// That needs no store to be read.
+    fn is_refused(&self, look: &Look<'_>, references: &dyn References) -> Option<bool> {
+        let (run, requests) = (&look.run.history(), self.requests());
+        let retries = retries::latest(run, &requests)?;
+        if !retries.iter().copied().any(retries::is_conflict) {
+            return Some(false);
+        }
+        let baseline = &*references.baseline();
+        let matched = |bound| {
+            references.get(Reference::SameRequests { seed: look.seed, run, baseline, bound })
+        };
+        let once = &matched(Bound::Most)?;
+        let alignment = Alignment::of(run, once, baseline);
+        let resent = RetryReferences::new(&alignment, &self.calls, once, references);
+        let (twice, late) = (resent.twice().ok()?, resent.late(&matched(Bound::Least)?).ok()?);
+        let is_usual =
+            late.retries.iter().any(|call| retries::is_conflict(&late.operations[*call]));
+        Some(!is_usual && resent.answer(&retries, &twice, &late) == Answer::Conflict)
     }
 }
 
@@ -97,7 +136,7 @@ impl Check for Retry {
         let mut calls = failed.calls.clone();
         calls.retain(|call| {
             let latest = retries::latest(&run, &[&run.operations[*call]]);
-            latest.is_some_and(|latest| retries::is_in_progress(&run, latest[0]))
+            latest.is_some_and(|latest| retries::is_conflict_without_effect(&run, latest[0]))
         });
         self.is_last = !calls.is_empty();
         if self.is_last {
@@ -111,26 +150,21 @@ impl Check for Retry {
 
     fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt> {
         let Some(failed) = &self.failed else { return Ok(Outcome::default()) };
-        if !look.status.has_rows && !look.status.has_stand_ins {
-            return Ok(Outcome::default());
+        let mut outcome = Outcome::default();
+        if look.status.has_rows || look.status.has_stand_ins {
+            outcome = failed.compare(look, references, self.is_last).unwrap_or_else(|reason| {
+                let remarks = Vec::from_iter(failed.remark(reason));
+                Outcome { remarks, is_unsure: true, ..Outcome::default() }
+            });
         }
-        let result = match &failed.cleanup {
-            None => Comparison::of(failed, look, references, self.is_last),
-            Some(cleanup) => match look.before(cleanup, &failed.calls) {
-                Some((earlier, references)) => {
-                    Comparison::of(failed, &earlier, &*references, false)
-                }
-                None => Err(NotJudged::NoReference),
-            },
-        };
-        Ok(match result {
-            Ok(outcome) => outcome,
-            Err(reason) => Outcome {
-                remarks: Vec::from_iter(failed.remark(reason)),
-                is_unsure: true,
-                ..Outcome::default()
-            },
-        })
+        outcome.is_refused = failed.is_refused(look, references) == Some(true);
+        if outcome.is_refused && self.is_last {
+            let named = failed.server_and_label();
+            outcome
+                .remarks
+                .extend(named.map(|(server, request)| Remark::LastingRefusal { server, request }));
+        }
+        Ok(outcome)
     }
 
     fn excuse(&self, anomaly: &Anomaly, references: &dyn Run) -> Option<Excuse> {
@@ -235,13 +269,10 @@ impl Comparison<'_> {
         }
         let answer = resent.answer(&retries, twice, late);
         let has_done_nothing = retries::has_done_nothing(run, [least, once], baseline);
-        let is_refused = answer == Answer::Conflict && has_done_nothing;
         // Rows that an attempt has only added are harmless, unless they are why the retry is refused.
         match answer {
             Answer::Refused | Answer::Unusable if has_done_nothing => return settled,
-            Answer::Conflict if !is_last && is_right(least) => {
-                return Ok(Outcome { is_settled: true, is_refused, ..Outcome::default() });
-            }
+            Answer::Conflict if !is_last && is_right(least) => return settled,
             Answer::AlreadyDone if !counts_once && is_right(least) => return settled,
             Answer::Unusable => return Err(NotJudged::Unanswered),
             Answer::Accepted | Answer::AlreadyDone | Answer::Conflict | Answer::Refused => {}
@@ -288,14 +319,18 @@ impl Comparison<'_> {
             Comparison { failed, look, references, baseline, run, least, tables, counts_once };
         let mut anomalies =
             comparison.against_nearest(&resent.allowed(twice, late, counts_once))?;
-        match (is_refused, is_last) {
-            (true, false) => anomalies.retain_mut(|anomaly| comparison.doubt_conflict(anomaly)),
-            (true, true) => anomalies.iter_mut().for_each(|anomaly| comparison.call_lost(anomaly)),
-            // Rows may have expired by now, so the outcomes show any other difference.
-            (false, true) => {
-                anomalies.retain(|one| matches!(one.evidence, Evidence::Writes { .. }))
+        let is_blocked = answer == Answer::Conflict && has_done_nothing;
+        if is_blocked && is_last && !anomalies.iter().any(may_record_failure) {
+            anomalies.iter_mut().for_each(|anomaly| comparison.call_lost(anomaly));
+        } else if is_blocked {
+            anomalies.retain_mut(|anomaly| comparison.doubt_conflict(anomaly));
+        } else if is_last {
+            // Rows and their work may have expired by now, so only a repeated effect is certain.
+            for anomaly in anomalies.iter_mut().filter(|anomaly| anomaly.excuse.is_none()) {
+                if !matches!(anomaly.evidence, Evidence::Writes { .. }) {
+                    anomaly.excuse = Some(Excuse::Guess(rules::Doubt::Rows));
+                }
             }
-            (false, false) => {}
         }
         let account = Arc::new(comparison.account(&retries));
         for anomaly in &mut anomalies {
@@ -306,7 +341,7 @@ impl Comparison<'_> {
             anomaly.cleanup = failed.cleanup.as_ref().map(|cleanup| cleanup.label().into());
         }
         let confirmation = (look.moment != Moment::Early).then_some(Seed::Own { until: None });
-        Ok(Outcome { anomalies, confirmation, is_settled: true, is_refused, ..Outcome::default() })
+        Ok(Outcome { anomalies, confirmation, is_settled: true, ..Outcome::default() })
     }
 
     /// The differences from the reference that explains the run best.
@@ -494,6 +529,13 @@ pub(super) fn account(
         first: FirstAttempt::of(run, least),
         rows: Vec::new(),
     }
+}
+
+/// Whether an anomaly shows that its work has failed, or may have. A conflict is then a final answer.
+fn may_record_failure(anomaly: &Anomaly) -> bool {
+    let has_unusual_state = matches!(&anomaly.evidence, Evidence::Rows { violation, .. }
+        if matches!(violation.breach, RowBreach::GivenUp));
+    has_unusual_state || !anomaly.is_suspect()
 }
 
 /// Whether a second request pays again and changes no row. The record of the first payment is then still lacking.

@@ -1,9 +1,10 @@
-//! The effects of a start-up, which count once for each boot.
+//! The effects that each start of a host makes.
 //!
-//! For example, a server tells a chat that it has started. After a kill it rightly says so again. An experiment tells that
-//! from repeated work: the host is restarted in a fault-free run whose work is over.
+//! For example, a server tells a chat that it has started. After a kill it rightly says so again. Experiments tell that from
+//! the repeated work of a request, but not from stored work that is never marked as done. So it is a doubt, and no pass.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::references::{Reference, References, Seed};
@@ -15,8 +16,7 @@ use crate::rules::is_declared_effect;
 
 /// Whether restarts explain all that a write's route has received more often than without faults.
 ///
-/// Without faults, the write must precede each call of a client. It is then no request's work, which a faulty recovery
-/// could repeat at each start too. Neither may it look like a payment, or be declared as an effect.
+/// A write that looks like a payment, or is declared as an effect, is never repeated rightly.
 pub(super) fn is_once_per_boot(
     write: &OutsideWrite,
     run: &History,
@@ -29,11 +29,7 @@ pub(super) fn is_once_per_boot(
     let restarts = run.stops_ns.get(host).map_or(0, Vec::len);
     let whole = (restarts > 0).then(|| references.get(Reference::Whole(Seed::Shared)));
     let Some(whole) = whole.flatten() else { return false };
-    let first_call = whole.operations.iter().find(|call| {
-        call.host.kind == HostKind::Client && call.is_work && call.goes_to(HostKind::Server)
-    });
-    let mut alike = effects(&whole.writes).filter(|usual| usual.outline == write.outline);
-    if !first_call.is_some_and(|call| alike.all(|usual| usual.at_ns < call.at_ns)) {
+    if !is_unprompted(write, &whole, references) {
         return false;
     }
     let end = Duration::from_nanos(whole.end_ns);
@@ -44,6 +40,25 @@ pub(super) fn is_once_per_boot(
         let per_boot = if *outline == write.outline { again.saturating_sub(usual) } else { 0 };
         *count <= usual + per_boot * restarts
     })
+}
+
+/// Whether a write is no request's work: it precedes the clients' calls, or also occurs if the servers receive none of them.
+/// In a system without such calls, all work comes from stored data.
+fn is_unprompted(write: &OutsideWrite, whole: &Arc<History>, references: &dyn References) -> bool {
+    let first_call = whole.operations.iter().find(|call| {
+        call.host.kind == HostKind::Client && call.is_work && call.goes_to(HostKind::Server)
+    });
+    let Some(first_call) = first_call else { return false };
+    let mut alike = effects(&whole.writes).filter(|usual| usual.outline == write.outline);
+    if alike.all(|usual| usual.at_ns < first_call.at_ns) {
+        return true;
+    }
+    let denied: Vec<_> = whole.requests.iter().map(|request| request.call).collect();
+    let count = |history: &History| counts(history, write).get(&*write.outline).copied();
+    !denied.is_empty()
+        && references
+            .get(Reference::Until { plain: whole, denied: &denied })
+            .is_some_and(|idle| count(&idle) == count(whole))
 }
 
 /// The number of each kind of effect on the route of a write.

@@ -3,16 +3,13 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::contents::{
-    Contents, Entries, Entry, Fields, Reading, Scope, collection_of, collection_of_effect,
-};
+use super::contents::{Contents, Entries, Entry, Fields, Reading, Scope, collection_of};
 use super::description;
 use super::difference::{Change, Difference, Times};
 use super::pairing::{Pair, Pairing};
 use super::precision::Usual;
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::outside::OutsideWrite;
 use crate::rows::Table;
 use crate::rows::layout::issued_ids;
 use crate::rows::mask::{Noise, id_of};
@@ -81,17 +78,6 @@ impl Found {
             }
         }
         differences
-    }
-
-    /// Leaves out the further copies of the effects on a write's route.
-    pub(crate) fn remove_duplicates_of(&mut self, write: &OutsideWrite) {
-        let route = collection_of_effect(write);
-        if let Some(counts) = self.collections.get_mut(&route) {
-            counts.retain(|difference, _| difference.change != Change::Duplicate);
-            if counts.is_empty() {
-                self.collections.remove(&route);
-            }
-        }
     }
 
     /// Leaves out what may have expired, for a run that was first compared after the look-ahead.

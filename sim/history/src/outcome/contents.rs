@@ -10,7 +10,6 @@ use holdover_wire::field_name::announces_credential;
 
 use crate::comparison::{is_generated, replace_words};
 use crate::history::History;
-use crate::outside::OutsideWrite;
 use crate::rows::mask::{MASK, Noise, mask_value};
 use crate::rows::{Column, Extent, Table};
 use crate::rules::rows::given_up::ANY_VALUE;
@@ -100,11 +99,6 @@ pub(super) fn collection_of(table: &Table) -> Collection {
     Collection { kind: CollectionKind::Table, role: Arc::clone(&table.role), name }
 }
 
-pub(super) fn collection_of_effect(OutsideWrite { host, write, .. }: &OutsideWrite) -> Collection {
-    let (role, name) = (Arc::clone(host), write.operation.clone());
-    Collection { kind: CollectionKind::Effects, role, name }
-}
-
 impl Contents {
     pub(super) fn of(run: &History, reading: Reading<'_>) -> Self {
         let state = reading.layout.view(run);
@@ -158,8 +152,10 @@ impl Contents {
             }
         }
         for outside in run.writes.iter().filter(|outside| !outside.counts()) {
+            let (role, name) = (Arc::clone(&outside.host), outside.write.operation.clone());
+            let route = Collection { kind: CollectionKind::Effects, role, name };
             if outside.write.has_landed()
-                && let Some(entries) = collections.get_mut(&collection_of_effect(outside))
+                && let Some(entries) = collections.get_mut(&route)
             {
                 entries.is_repeatable = true;
             }

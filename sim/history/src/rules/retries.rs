@@ -69,7 +69,7 @@ fn is_transient(call: &Operation) -> bool {
     response_status(&call.returned).is_none_or(|status| matches!(status, 408 | 429 | 500..))
 }
 
-fn is_conflict(call: &Operation) -> bool {
+pub(crate) fn is_conflict(call: &Operation) -> bool {
     matches!(response_status(&call.returned), Some(409 | 423))
 }
 
@@ -118,17 +118,20 @@ pub fn latest<'a>(run: &'a History, requests: &[&Operation]) -> Option<Vec<&'a O
 pub(crate) fn is_worth_repeating(run: &History, retry: &Operation, is_patient: bool) -> bool {
     let mut row_writes = run.row_writes.iter().map(|write| write.at_ns);
     let mut effects = effects(&run.writes).map(|effect| effect.at_ns);
-    let is_own =
-        |at_ns: u64| at_ns >= retry.at_ns && retry.answered_ns.is_none_or(|end| at_ns <= end);
+    let is_own = |at_ns| is_during(retry, at_ns);
     (is_transient(retry) || is_patient && is_conflict(retry))
         && !row_writes.any(is_own)
         && !effects.any(is_own)
         && !run.handling(retry).into_iter().any(changes_other_store)
 }
 
-/// Whether a retry has got a conflict, and has changed nothing.
-pub(crate) fn is_in_progress(run: &History, retry: &Operation) -> bool {
-    is_conflict(retry) && is_worth_repeating(run, retry, true)
+/// Whether a retry has got a conflict, and no stand-in has received an effect meanwhile.
+pub(crate) fn is_conflict_without_effect(run: &History, retry: &Operation) -> bool {
+    is_conflict(retry) && !effects(&run.writes).any(|effect| is_during(retry, effect.at_ns))
+}
+
+fn is_during(call: &Operation, at_ns: u64) -> bool {
+    at_ns >= call.at_ns && call.answered_ns.is_none_or(|end| at_ns <= end)
 }
 
 /// Whether a store without rows has carried out a write, other than that of a lock or a cache.

@@ -114,6 +114,10 @@ pub enum Doubt {
     ChangedPayload,
     /// The sender of a refused retry may not need the first attempt's result.
     RefusedRetry,
+    /// The write that each start of its host makes may be a notice, and no work.
+    StartUp,
+    /// The conflict that a retry still gets after all the skipped time may report a final failure.
+    LastingRefusal,
 }
 
 impl<'a> Violation<'a> {

@@ -153,7 +153,7 @@ impl Wording<'_> {
             (Excuse::Cancelled(request), None) => Fact::Overtaken { request },
             (Excuse::Declared, Some(_)) => Fact::WaitingRow,
             // The row that waits has a note of its own, and a guess has an outcome.
-            (Excuse::Declared, None) | (Excuse::Guess(_) | Excuse::StartUp, _) => return None,
+            (Excuse::Declared, None) | (Excuse::Guess(_), _) => return None,
         };
         Some((host, subject, fact))
     }

@@ -15,7 +15,9 @@ use crate::stand_in::facts::{Fact, Facts};
 /// The facts of [`Remark::Tables`] and [`Remark::State`] need references, so [`of_tables`] and [`of_state`] have those.
 pub(crate) fn facts(remark: Remark, secrets: &Secrets) -> Facts {
     let (host, subject, fact) = match remark {
-        Remark::Tables | Remark::State | Remark::RefusedChange => return Facts::new(),
+        Remark::Tables | Remark::State | Remark::RefusedChange | Remark::LastingRefusal { .. } => {
+            return Facts::new();
+        }
         Remark::OmittedInRun(coverage) => {
             return Facts::from([of_coverage(&coverage, false, secrets)]);
         }

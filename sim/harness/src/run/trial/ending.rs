@@ -6,6 +6,7 @@ use std::time::Duration;
 use holdover_history::History;
 use holdover_history::check::{DefaultRule, Ending, NotJudged, Remark, Stage};
 use holdover_history::outcome::{Change, Gap, Outcome};
+use holdover_history::rules::Doubt;
 
 use super::Trial;
 use crate::check::wording::outcome::without_secrets;
@@ -52,9 +53,8 @@ impl Trial<'_> {
         // Reading the rows again must not change what the summary says about them.
         let unread_facts = self.execution.unread_facts.clone();
         let outcomes = self.drive(|driver, view| {
-            let (settled, race) = (settled.history, race.as_ref());
-            let start_up_writes = driver.start_up_writes().collect();
-            Ok(Ending { run: view, settled, has_looked_ahead, race, start_up_writes }.outcomes())
+            let settled = settled.history.filter(|_| !driver.has_retried_late());
+            Ok(Ending { run: view, settled, has_looked_ahead, race: race.as_ref() }.outcomes())
         });
         self.execution.unread_facts = unread_facts;
         let secrets = self.execution.world.secrets();
@@ -67,6 +67,13 @@ impl Trial<'_> {
         for doubt in activity.doubts.iter().filter(|one| !(one.is_about_data && has_difference)) {
             if !activity.outcomes.contains(&doubt.outcome) {
                 activity.outcomes.push(doubt.outcome.clone());
+            }
+        }
+        for remark in &activity.remarks {
+            if let Remark::LastingRefusal { server, request } = remark {
+                let change = Change::InDoubt(Doubt::LastingRefusal);
+                let outcome = Outcome::of_check(server, request, change);
+                activity.outcomes.push(without_secrets(outcome, &self.execution.world.secrets()));
             }
         }
         // Its receipts then judge the late write, and the verdict says if they lack a witness.
