@@ -46,9 +46,9 @@ def checkout(db, _):
 
 
 def refund(db, _):
-    if db.execute("INSERT OR IGNORE INTO refunds VALUES ('mug', 'pending', ?)", [int(time.time())]).rowcount:
-        if call("POST", "/refunds", json.dumps({"order": "mug", "amount": 400})):
-            db.execute("UPDATE refunds SET state = 'completed'")
+    is_new = db.execute("INSERT OR IGNORE INTO refunds VALUES ('mug', 'pending', ?)", [int(time.time())]).rowcount
+    if is_new and call("POST", "/refunds", json.dumps({"order": "mug", "amount": 400})):
+        db.execute("UPDATE refunds SET state = 'completed'")
     return 202
 
 
