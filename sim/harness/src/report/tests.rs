@@ -6,7 +6,7 @@ use super::case::{self, Came};
 use super::html;
 use crate::evidence::Secrets;
 use crate::interface::Interface;
-use crate::review::Answers;
+use crate::review::{Answers, OpenOutcome};
 use crate::rule::witness::{Claim, Witnesses};
 use crate::run::Activity;
 use crate::search::{BlindSpot, CoreSize, ListedSite, Mix, Shard};
@@ -57,7 +57,7 @@ fn reviewed(mut results: Results, accepts: bool) -> Results {
     let mut answers = Answers::default();
     results.apply_answers(&answers);
     if accepts {
-        answers.accept_all(results.review.open.iter().map(|open| open.outcome()).collect());
+        answers.accept_all(results.review.open.iter().map(OpenOutcome::outcome).collect());
         results.apply_answers(&answers);
     }
     results
@@ -89,7 +89,7 @@ fn the_last_line_has_the_verdict_the_coverage_and_one_next_step() {
     let all = "HOLDS shop: all 2 core faults at 2 sites, 0 follow-ups and 0 random seeds";
     let undecided = effects.replace("PARTIAL", "UNDECIDED");
     let timed = Results { ending: Ending::OutOfTime, planned_runs: 2, ..sweep(None, &[], None) };
-    for (results, claim, ending) in vec![
+    let cases = vec![
         (timed, effects, ". Next: a --duration of about 0 s would try the 1 remaining core fault"),
         (at_effects(None), effects, ". Next: --depth workload would try 1 more"),
         (sweep(Some(Depth::Quick), &[], None), quick, ". Next: --depth workload would try 1 more"),
@@ -108,7 +108,8 @@ fn the_last_line_has_the_verdict_the_coverage_and_one_next_step() {
             all,
             ". Next: --seeds 20 would try further combinations of faults",
         ),
-    ] {
+    ];
+    for (results, claim, ending) in cases {
         assert_eq!(last_line(&results), [claim, ending].concat());
     }
 }
@@ -136,7 +137,7 @@ fn a_gap_is_undecided_until_it_is_accepted_and_then_partial() {
     let mut takeover = Activity::default();
     takeover.judged_runs.insert("no-stale-effect".into(), 0);
     unjudged.counts.observations.add_activity(takeover);
-    for (results, gap) in vec![
+    let cases = vec![
         (unjudged, "no witness for no-stale-effect"),
         (in_process, "in-process work of tests"),
         (whole(Some(Fact::SerialServer)), "a race without overlap on api"),
@@ -144,7 +145,8 @@ fn a_gap_is_undecided_until_it_is_accepted_and_then_partial() {
         (whole(Some(Fact::WaitingBuyer)), "an unpaid Checkout Session of api"),
         (whole(Some(Fact::NoUsualState)), "a failed reading of "),
         (whole(Some(Fact::UnreadWrite)), "writes to api, whose data is not read"),
-    ] {
+    ];
+    for (results, gap) in cases {
         let open = reviewed(results, false);
         assert_eq!((passes(&open), open.verdict()), ([false; 3], Verdict::Undecided), "{gap}");
         assert!(open.summary().contains(&format!("Not checked: {gap}")), "{}", open.summary());

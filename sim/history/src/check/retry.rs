@@ -320,18 +320,7 @@ impl Comparison<'_> {
         let mut anomalies =
             comparison.against_nearest(&resent.allowed(twice, late, counts_once))?;
         let is_blocked = answer == Answer::Conflict && has_done_nothing;
-        if is_blocked && is_last && !anomalies.iter().any(may_record_failure) {
-            anomalies.iter_mut().for_each(|anomaly| comparison.call_lost(anomaly));
-        } else if is_blocked {
-            anomalies.retain_mut(|anomaly| comparison.doubt_conflict(anomaly));
-        } else if is_last {
-            // Rows and their work may have expired by now, so only a repeated effect is certain.
-            for anomaly in anomalies.iter_mut().filter(|anomaly| anomaly.excuse.is_none()) {
-                if !matches!(anomaly.evidence, Evidence::Writes { .. }) {
-                    anomaly.excuse = Some(Excuse::Guess(rules::Doubt::Rows));
-                }
-            }
-        }
+        comparison.weigh(&mut anomalies, is_blocked, is_last);
         let account = Arc::new(comparison.account(&retries));
         for anomaly in &mut anomalies {
             if answer != Answer::Accepted && !has_done_nothing {
@@ -464,6 +453,24 @@ impl Comparison<'_> {
             stopped: None,
         };
         Anomaly::new(DefaultRule::EffectRecorded, evidence, None)
+    }
+
+    /// Decides which anomalies are certain, if the retry `is_blocked` by a conflict or `is_last`.
+    fn weigh(&self, anomalies: &mut Vec<Anomaly>, is_blocked: bool, is_last: bool) {
+        if is_blocked && is_last && !anomalies.iter().any(may_record_failure) {
+            for anomaly in anomalies {
+                self.call_lost(anomaly);
+            }
+        } else if is_blocked {
+            anomalies.retain_mut(|anomaly| self.doubt_conflict(anomaly));
+        } else if is_last {
+            // Rows and their work may have expired by now, so only a repeated effect is certain.
+            for anomaly in anomalies.iter_mut().filter(|anomaly| anomaly.excuse.is_none()) {
+                if !matches!(anomaly.evidence, Evidence::Writes { .. }) {
+                    anomaly.excuse = Some(Excuse::Guess(rules::Doubt::Rows));
+                }
+            }
+        }
     }
 
     /// A lock may last for longer than the user waits, so the rows that block a retry are in doubt until the last one.
