@@ -139,7 +139,7 @@ fn a_missing_design_is_proposed_and_then_conforms() {
         assert_eq!(outcome.holds(), receipts, "{summary}");
         // Without receipts, nothing shows what a late write has changed at the destination.
         let is_unjudged = summary.contains("\nUNDECIDED relay: no failure")
-            && summary.contains("A check could not decide");
+            && summary.contains("Not checked: an unseen change");
         assert_eq!(is_unjudged, !receipts, "{summary}");
     }
 }
