@@ -26,7 +26,7 @@ def listings(page: str, language: str) -> list[str]:
 
 def normalized(text: str) -> str:
     """Counts, times and line breaks change with the list of faults and the installed packages."""
-    return re.sub(r"\d+", "0", " ".join(text.split()))
+    return re.sub(r"\d+(\.\d+)?", "0", " ".join(text.split()))
 
 
 def run(directory: Path, command: str, shown: str) -> str:
