@@ -9,7 +9,7 @@
 //! | Has another attempt claimed the same work, and where can it be held? | [`succession`], with [`changed_rows`], and [`listed`] if a poll lists several jobs |
 //! | Which calls does the old attempt still make? | [`late`] |
 //! | Does a late call ask for a new lease, or end the old job? | [`lease_request`] |
-//! | What has the old attempt changed? | [`logged`] and [`on_disk`] if the store says so, and otherwise [`unlogged`], from two [`snapshot`]s |
+//! | What has the old attempt changed? | [`logged`] and [`on_disk`] if the store says so, and otherwise [`unlogged`], from two [snapshots](crate::snapshot) |
 //! | Does that change the result? | [`result`], from a run in which it never resumes |
 //!
 //! [`verdict`] asks the last two. The harness makes the runs.
