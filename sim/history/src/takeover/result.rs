@@ -314,8 +314,10 @@ impl Comparison<'_> {
         }
         let is_plain = cell.field == "value" && cell.collection.kind != CollectionKind::Table;
         let name = if is_plain { &cell.collection.name } else { outer_field(cell.field) };
-        if self.is_of_queue(cell) && is_number && (is_plain || is_bookkeeping(name)) {
-            return Weight::Bookkeeping;
+        // A queue's statistics count each attempt, but it may also store a job's status as a number.
+        if self.is_of_queue(cell) && is_number {
+            let is_count = is_plain || is_bookkeeping(name);
+            return if is_count { Weight::Bookkeeping } else { Weight::Doubtful };
         }
         let count = |end: &Snapshot| end.item_count(cell.collection);
         let has_item_per_attempt =

@@ -791,6 +791,29 @@ fn a_late_write_fails_only_if_it_changes_the_result() {
 }
 
 #[test]
+fn a_number_in_the_keys_of_a_queue_is_no_certain_result() {
+    for (key, expected) in [("rq:worker:main", "doubt"), ("stock:main", "failure")] {
+        let with_count = |mut history: History, count: &str| {
+            let content = Content::Hash(vec![["sold".into(), count.to_owned().into()]]);
+            let record = Record::of_key(&"db".into(), key, &content);
+            history.state = Some(State::new(vec![record], 1_767_225_600, &[]));
+            Arc::new(history)
+        };
+        let mut own = taken_over("passed", |script| {
+            finish(script, "a", 1, 0);
+            script.command("a", &format!("HINCRBY {key} sold 1"), 1);
+        });
+        for call in own.operations.iter_mut().filter(|call| call.peer_name() == Some("cache")) {
+            call.peer = Some(host("db"));
+        }
+        let (own, twin) = (with_count(own, "9"), with_count(taken_over("passed", |_| {}), "8"));
+        let reference = || with_count(usual(1, &["jobs: id result, 1 passed"]), "8");
+        let references = vec![reference(), reference()];
+        assert_eq!(judged(&Ends { own, twin, references, is_destination: false }), expected);
+    }
+}
+
+#[test]
 fn a_status_is_told_from_a_count_although_the_references_have_other_keys() {
     // A column, and its two values in the references, without the late write and with it.
     for (column, rows, expected) in [
