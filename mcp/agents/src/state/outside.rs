@@ -59,7 +59,7 @@ pub(crate) struct OutsideCheck {
     doubts: Vec<Complaint>,
 }
 
-/// A violation, before it is known to be a failure or a question.
+/// A violation, before it is known to be a failure or a doubt.
 struct Account {
     rule: &'static str,
     problem: String,

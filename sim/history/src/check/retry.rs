@@ -132,12 +132,7 @@ impl Check for Retry {
         let Some(failed) = self.failed.as_ref().filter(|failed| failed.cleanup.is_none()) else {
             return Ok(false);
         };
-        let run = look.run.history();
-        let mut calls = failed.calls.clone();
-        calls.retain(|call| {
-            let latest = retries::latest(&run, &[&run.operations[*call]]);
-            latest.is_some_and(|latest| retries::is_conflict_without_effect(&run, latest[0]))
-        });
+        let calls = with_latest_retry(look, &failed.calls, retries::is_conflict_without_effect);
         self.is_last = !calls.is_empty();
         if self.is_last {
             look.run.send_again(&calls)?;
@@ -180,14 +175,26 @@ pub(super) fn repeat_refused(
     failed: &[usize],
     is_patient: bool,
 ) -> Result<bool, Halt> {
+    let is_wanted =
+        |run: &History, retry: &Operation| retries::is_worth_repeating(run, retry, is_patient);
+    let calls = with_latest_retry(look, failed, is_wanted);
+    look.run.send_again(&calls)?;
+    Ok(!calls.is_empty())
+}
+
+/// Those of the `failed` requests whose latest retry `is_wanted`.
+fn with_latest_retry(
+    look: &Look<'_>,
+    failed: &[usize],
+    is_wanted: impl Fn(&History, &Operation) -> bool,
+) -> Vec<usize> {
     let run = look.run.history();
     let mut calls = failed.to_vec();
     calls.retain(|call| {
         let latest = retries::latest(&run, &[&run.operations[*call]]);
-        latest.is_some_and(|latest| retries::is_worth_repeating(&run, latest[0], is_patient))
+        latest.is_some_and(|latest| is_wanted(&run, latest[0]))
     });
-    look.run.send_again(&calls)?;
-    Ok(!calls.is_empty())
+    calls
 }
 
 fn failed_writes(look: &Look<'_>) -> Option<Failed> {

@@ -803,9 +803,7 @@ fn a_number_in_the_keys_of_a_queue_is_no_certain_result() {
             finish(script, "a", 1, 0);
             script.command("a", &format!("HINCRBY {key} sold 1"), 1);
         });
-        for call in own.operations.iter_mut().filter(|call| call.peer_name() == Some("cache")) {
-            call.peer = Some(host("db"));
-        }
+        send_commands_to_db(&mut own);
         let (own, twin) = (with_count(own, "9"), with_count(taken_over("passed", |_| {}), "8"));
         let reference = || with_count(usual(1, &["jobs: id result, 1 passed"]), "8");
         let references = vec![reference(), reference()];
@@ -983,6 +981,13 @@ fn a_row_that_another_host_may_have_changed_during_the_read_does_not_fail_a_dest
     }
 }
 
+/// A script sends its commands to `cache`, but these experiments read only `db`.
+fn send_commands_to_db(run: &mut History) {
+    for call in run.operations.iter_mut().filter(|call| call.peer_name() == Some("cache")) {
+        call.peer = Some(host("db"));
+    }
+}
+
 /// `a` resumes with a `late` command of Redis, and the key `lock` is then gone. `web` may send a `chore` during the read.
 fn verdict_on_lost_key(late: &str, chore: Option<&str>, ttl_ms: Option<u64>) -> &'static str {
     let with_keys = |mut run: History, keys: &[&str]| {
@@ -1001,9 +1006,7 @@ fn verdict_on_lost_key(late: &str, chore: Option<&str>, ttl_ms: Option<u64>) -> 
             script.command("web", chore, 1);
         }
     });
-    for call in own.operations.iter_mut().filter(|call| call.peer_name() == Some("cache")) {
-        call.peer = Some(host("db"));
-    }
+    send_commands_to_db(&mut own);
     if chore.is_some() {
         own.read_ns = Some(own.end_ns);
         own.end_ns = own.operations.last().unwrap().at_ns - 1;
