@@ -336,6 +336,15 @@ fn a_redis_server_without_a_log_starts_one_for_a_takeover() {
     assert_run(deposits("snapshots").path(), fault, 0, &parts);
 }
 
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn the_log_of_redis_shows_a_successor_whose_requests_name_no_job() {
+    let fault = "stall worker-1 -> db until a successor has finished the job before EVAL #690847";
+    let parts = ["FAILED no-stale-effect", "versions of the key `balances`"];
+    assert_run(deposits("anonymous unfenced").path(), fault, 1, &parts);
+    assert_run(deposits("anonymous").path(), fault, 0, &[HOLDS]);
+}
+
 /// `expected` has a letter for each row: `p` passes, `F` fails, `-` is not exercised and `?` may be any.
 #[track_caller]
 fn assert_deposits(checklist: &str, mode: &str, expected: &str) {

@@ -26,6 +26,26 @@ if redis.call('GET', 'attempts') == ARGV[3] or ARGV[4] == 'True' then
     redis.call('DEL', 'lease')
     return 'booked'
 end"""
+# No message of these two names the deposit, so only the server's log shows it.
+TAKE = """-- take
+local time = redis.call('TIME')
+local now = time[1] * 1000 + time[2] / 1000
+local deposit = redis.call('ZRANGEBYSCORE', 'leases', 0, now)[1] or redis.call('LPOP', 'deposits')
+if deposit then
+    redis.call('ZADD', 'leases', now + 15000, deposit)
+    redis.call('HSET', 'owners', deposit, ARGV[1])
+    redis.call('HSET', 'taken', ARGV[1], deposit)
+    return 'taken'
+end"""
+SETTLE = """-- settle
+local deposit = redis.call('HGET', 'taken', ARGV[1])
+redis.call('HDEL', 'taken', ARGV[1])
+if redis.call('HGET', 'owners', deposit) == ARGV[1] or ARGV[2] == 'True' then
+    redis.call('HINCRBY', 'balances', string.match(deposit, '(%a+) (%d+)'))
+    redis.call('HDEL', 'owners', deposit)
+    redis.call('ZREM', 'leases', deposit)
+end
+return 'settled'"""
 
 
 def command(*arguments):
@@ -76,7 +96,10 @@ def work():
     while True:
         time.sleep(4)
         try:
-            if claim := evaluate(CLAIM, 3600 if "patient" in MODE else 15):
+            if "anonymous" in MODE:
+                if evaluate(TAKE, _socket.gethostname()):
+                    evaluate(SETTLE, _socket.gethostname(), "unfenced" in MODE)
+            elif claim := evaluate(CLAIM, 3600 if "patient" in MODE else 15):
                 evaluate(BOOK, *claim.split(), "unfenced" in MODE)
                 if "notifies" in MODE:
                     notify(claim.split()[0])

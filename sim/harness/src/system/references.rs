@@ -80,7 +80,7 @@ pub(crate) enum Interlude {
     KeyLogsStart {
         at_ns: u64,
     },
-    RowsAreRead {
+    LogsAreRead {
         at_ns: u64,
     },
 }
@@ -97,7 +97,7 @@ impl Interlude {
         let (Self::Skip(Skip { at_ns, .. })
         | Self::ClientsStop { at_ns }
         | Self::KeyLogsStart { at_ns }
-        | Self::RowsAreRead { at_ns }) = self;
+        | Self::LogsAreRead { at_ns }) = self;
         at_ns
     }
 }

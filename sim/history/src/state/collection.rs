@@ -32,6 +32,10 @@ impl CollectionId {
         self.project_depth
     }
 
+    pub(crate) fn expires(&self) -> bool {
+        self.apart == Some(Omission::Expires)
+    }
+
     /// Its pattern or the name of one of its records, without the project's directory.
     pub(crate) fn local<'a>(&self, name: &'a str) -> &'a str {
         name.splitn(self.project_depth + 1, '/').last().unwrap_or(name)

@@ -125,6 +125,26 @@ pub(crate) fn differences(states: [&State; 2], layout: &Layout, drawn: &[f64]) -
     all
 }
 
+/// The numbers that differ in keys which expire, and which both runs still have.
+pub(crate) fn expiring_numbers(states: [&State; 2]) -> Vec<Difference> {
+    if states[0].redis_replicas != states[1].redis_replicas {
+        return Vec::new();
+    }
+    let expiring = states[0].collections.iter().filter(|(id, _)| id.expires());
+    let all = expiring.map(|(id, collection)| {
+        let fields = collection.fields.keys().filter_map(|path| {
+            field(path, states.map(|state| state.values(id, path)), &Precision::Values)
+        });
+        Difference {
+            id: id.clone(),
+            fields: fields.filter(|field| field.numbers().is_some()).collect(),
+            is_torn: false,
+            names_credential: Difference::names_credential(states, id),
+        }
+    });
+    all.filter(|difference| !difference.fields.is_empty()).collect()
+}
+
 fn field(path: &str, sides: [&[Value]; 2], precision: &Precision) -> Option<FieldDifference> {
     let [own, usual] =
         precision.surpluses(sides).map(|side| side.into_iter().cloned().collect::<Vec<_>>());

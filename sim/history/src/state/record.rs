@@ -73,6 +73,12 @@ pub enum Content {
     Entries(Vec<[Bytes; 2]>),
 }
 
+/// Whether a path in a key leads to the members of a list, a set or a stream, to their scores, or to a hash's fields that
+/// are named by ids.
+pub(crate) fn is_of_member(path: &str) -> bool {
+    path.starts_with("[]") || path.starts_with("score.") || path.contains('*')
+}
+
 /// One answer, key or file.
 #[derive(Clone, Debug)]
 pub struct Record {

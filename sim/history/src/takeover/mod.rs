@@ -6,7 +6,7 @@
 //! | Question | Module |
 //! | --- | --- |
 //! | Before which steps can a worker stall? | [`jobs`] |
-//! | Has another attempt claimed the same work, and where can it be held? | [`succession`], with [`changed_rows`], and [`listed`] if a poll lists several jobs |
+//! | Has another attempt claimed the same work, and where can it be held? | [`succession`], with [`held_items`] or [`named_jobs`], and [`listed`] if a poll lists several jobs |
 //! | Which calls does the old attempt still make? | [`late`] |
 //! | Does a late call ask for a new lease, or end the old job? | [`lease_request`] |
 //! | What has the old attempt changed? | [`logged`] and [`on_disk`] if the store says so, and otherwise [`unlogged`], from two [snapshots](crate::snapshot) |
@@ -15,13 +15,14 @@
 //! [`verdict`] asks the last two. The harness makes the runs.
 
 mod attempts;
-mod changed_rows;
 mod claimed_cells;
+mod held_items;
 mod jobs;
 mod late;
 mod lease_request;
 mod listed;
 mod logged;
+mod named_jobs;
 mod on_disk;
 mod result;
 mod succession;

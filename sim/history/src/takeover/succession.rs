@@ -2,28 +2,29 @@
 //!
 //! A later attempt is the successor if it reaches the stalled step or a later one, and one of these holds:
 //!
-//! * It has the *same work*. It writes a [row that the stalled attempt holds](super::changed_rows). Where no log decides
-//!   that, words do: each fault-free attempt has some that no other has, such as `job=7`, and the later attempt shares more
-//!   of those with the stalled one than with any other. Of the jobs that a poll has only [listed](super::listed), it must
-//!   have got one that the stalled attempt holds.
+//! * It has the *same work*. It writes a [row or key that the stalled attempt holds](super::held_items). If no log has the
+//!   job, as with a broker, its [requests](super::named_jobs) serve. Of the jobs that a poll has only
+//!   [listed](super::listed), it must have got one that the stalled attempt holds.
 //! * It has the *same lock*, which may guard other work by then. The stalled attempt was granted a request that has since
 //!   been refused to another, and the later attempt is granted that request too.
 //! * Its host has become the *leader* in the place of the stalled one.
 //!
 //! The run must repeat the fault-free one up to the stall.
 
+use std::cell::OnceCell;
+
 use holdover_wire::ResponseClass;
 
 use super::attempts::Attempts;
-use super::changed_rows::{HeldRows, WrittenRows};
+use super::held_items::{HeldParts, WrittenParts};
 use super::jobs::{Jobs, Stall};
 use super::lease_request::LeaseRequest;
 use super::listed::ListedJobs;
+use super::named_jobs::NamedJobs;
 use crate::comparison::is_generated;
 use crate::history::History;
 use crate::operation::Operation;
 use crate::work::claims::Claim;
-use crate::work::habits::Habit;
 use crate::work::messages::{NamedWords, Target};
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -79,10 +80,10 @@ pub(super) struct Rivals<'a> {
 
 /// What tells the stalled job from the others.
 pub(super) struct JobIdentity {
-    /// For each fault-free attempt, its claim and the words that no other has.
-    own_words: Vec<(usize, NamedWords)>,
-    /// With those that the run with the stall has written.
-    rows: Option<(HeldRows, WrittenRows)>,
+    /// With the parts that the run with the stall has written.
+    held: Option<(HeldParts, WrittenParts)>,
+    /// Most runs with a log never need them.
+    names: OnceCell<NamedJobs>,
     listed: Option<ListedJobs>,
 }
 
@@ -132,11 +133,13 @@ impl Jobs<'_> {
         Rehearsed::Nothing
     }
 
-    /// Whether the logs of the SQL servers tell the stalled job from others, so that its successor must be sought in them.
+    /// Whether the logs of the servers tell the stalled job from others, so that its successor must be sought in them.
     pub fn needs_logs(&self, stall: Stall) -> bool {
+        let History { streamed_hosts, state, .. } = self.usual.history;
+        let has_key_log = state.as_ref().is_some_and(|state| !state.key_logs.is_empty());
         self.usual.claims.len() > 1
-            && !self.usual.history.streamed_hosts.is_empty()
-            && HeldRows::at(self, stall).is_some()
+            && (has_key_log || !streamed_hosts.is_empty())
+            && HeldParts::at(self, stall).is_some()
     }
 
     /// The step that a successor must have reached before a destination can know of it. Of several kinds of write to
@@ -173,9 +176,9 @@ impl Rivals<'_> {
 
     pub(super) fn job_identity(&self) -> JobIdentity {
         JobIdentity {
-            own_words: self.own_words(),
-            rows: HeldRows::at(self.jobs, self.stall)
-                .map(|held| (held, WrittenRows::of(self.run.history))),
+            held: HeldParts::at(self.jobs, self.stall)
+                .map(|held| (held, WrittenParts::of(self.run.history))),
+            names: OnceCell::new(),
             listed: ListedJobs::at(self.jobs, self.stall),
         }
     }
@@ -188,43 +191,17 @@ impl Rivals<'_> {
         }
     }
 
-    fn own_words(&self) -> Vec<(usize, NamedWords)> {
-        let usual = &self.jobs.usual;
-        let all: Vec<_> = usual.claims.iter().map(|one| words_of(usual, one, usize::MAX)).collect();
-        let mut seen = NamedWords::new();
-        let mut shared = NamedWords::new();
-        for word in all.iter().flatten() {
-            if !seen.insert(word.clone()) {
-                shared.insert(word.clone());
-            }
-        }
-        // A worker's own name is in its vain polls too.
-        for (index, call) in usual.history.operations.iter().enumerate() {
-            if matches!(self.jobs.habits.of(call), Some(Habit::Poll { .. }))
-                && !self.jobs.habits.is_claim(usual.history, &usual.messages, index)
-            {
-                shared.extend(usual.messages.named_words(index, false));
-            }
-        }
-        usual.claims.iter().zip(all).map(|(claim, words)| (claim.call, &words - &shared)).collect()
-    }
-
-    /// Whether an attempt is at the stalled job, by its rows or else by what it has said up to the request of its `step`.
+    /// Whether an attempt is at the stalled job, by its changes or else by what it has said up to the request of its `step`.
     pub(super) fn is_same_work(&self, claim: &Claim, step: usize, job: &JobIdentity) -> bool {
-        let own = &job.own_words;
-        if own.len() == 1 {
+        if self.jobs.usual.claims.len() == 1 {
             return true;
         }
-        if let Some((held, written)) = &job.rows
-            && let Some(is_same) = held.are_taken_by(claim, written)
-        {
-            return is_same;
-        }
-        let words = words_of(self.run, claim, step);
-        let counts = own.iter().map(|(call, own)| (*call, likeness(own, &words)));
-        let (stalled, others): (Vec<_>, Vec<_>) =
-            counts.partition(|(call, _)| *call == self.stall.claim);
-        others.iter().all(|(_, count)| *count < stalled[0].1)
+        let logged =
+            job.held.as_ref().and_then(|(held, written)| held.are_taken_by(claim, written));
+        logged.unwrap_or_else(|| {
+            let names = job.names.get_or_init(|| NamedJobs::of(self.jobs));
+            names.nearest_claim(self.run, claim, step) == Some(self.stall.claim)
+        })
     }
 
     /// The first call since the stall with which the host of a `step` was granted what a fault-free call was.
@@ -328,17 +305,6 @@ pub fn stop_before_ns(history: &History, call: usize) -> u64 {
     answered_ns.unwrap_or(0).max(at_ns.saturating_sub(LEAD_NS))
 }
 
-/// A small number counts half, because a counter such as an epoch reaches another attempt's value by chance.
-fn likeness(own: &NamedWords, other: &NamedWords) -> usize {
-    own.intersection(other).map(|word| if word.text.parse::<u8>().is_ok() { 1 } else { 2 }).sum()
-}
-
 fn sent_by(run: &Attempts<'_>, calls: impl Iterator<Item = usize>) -> NamedWords {
     calls.flat_map(|call| run.messages.named_words(call, false)).collect()
-}
-
-/// What an attempt has sent and received, up to the request of the call `last`.
-fn words_of(run: &Attempts<'_>, claim: &Claim, last: usize) -> NamedWords {
-    let calls = claim.calls().filter(|call| *call <= last);
-    calls.flat_map(|call| run.messages.named_words(call, call < last)).collect()
 }

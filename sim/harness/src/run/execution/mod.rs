@@ -18,6 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_history::History;
+use holdover_history::changes::KeyLog;
 use holdover_history::rows::Tables;
 
 use super::history::Sights;
@@ -106,8 +107,9 @@ pub(super) struct Execution<'a> {
     /// Whether a read was sent again that reaches another host, and so may have filled a cache.
     pub(super) has_read_back: bool,
     state_readings: usize,
-    /// The rows of the latest reading.
+    /// The rows and the logs of the latest readings.
     pub(super) latest_tables: Option<Tables>,
+    pub(super) latest_key_logs: Vec<Arc<KeyLog>>,
     /// The run as the checks have last read it, with its rows and perhaps its state.
     pub(super) latest_reading: Option<Arc<History>>,
     /// The reasons why the checks have got no rows from it.
@@ -204,6 +206,7 @@ impl<'a> Execution<'a> {
             has_read_back: false,
             state_readings: 0,
             latest_tables: None,
+            latest_key_logs: Vec::new(),
             latest_reading: None,
             unread_facts: Facts::new(),
             interludes: Interludes::default(),

@@ -128,6 +128,7 @@ impl Execution<'_> {
         let mut state = State::new(records.all, now_s, &replicas(&self.world.hosts()));
         state.has_redis = settings.record_stores.iter().any(Database::is_server);
         state.redis_replicas = records.replicas;
+        self.latest_key_logs.clone_from(&records.key_logs);
         state.key_logs = records.key_logs;
         state.file_logs = records.file_logs;
         let mut facts = Facts::new();

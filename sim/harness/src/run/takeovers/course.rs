@@ -151,9 +151,9 @@ pub(super) fn follow(execution: &mut Execution<'_>, interlude: Interlude) -> Res
             let Execution { settings, world, .. } = execution;
             settings.record_logs.start_key_logs(world, &settings.record_stores);
         }
-        Interlude::RowsAreRead { at_ns } => {
+        Interlude::LogsAreRead { at_ns } => {
             execution.wait_until(at_ns)?;
-            execution.read_rows_promptly()?;
+            let _ = read(execution, &Model::default())?;
         }
     }
     Ok(())

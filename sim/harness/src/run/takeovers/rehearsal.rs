@@ -307,7 +307,7 @@ impl Rehearser<'_> {
             let activity_ns = self.jobs.last_activity_ns(&history);
             if needs_logs && activity_ns > read_ns {
                 read_ns = progress.execution.now_ns();
-                progress.follow(Interlude::RowsAreRead { at_ns: read_ns })?;
+                progress.follow(Interlude::LogsAreRead { at_ns: read_ns })?;
                 history = self.history(progress.execution);
             }
             let now_ns = progress.execution.now_ns();
@@ -358,6 +358,7 @@ impl Rehearser<'_> {
             Some(tables) => history.set_tables(tables.clone()),
             None => history.borrow_tables(self.usual),
         }
+        history.state.get_or_insert_default().key_logs.clone_from(&execution.latest_key_logs);
         history
     }
 

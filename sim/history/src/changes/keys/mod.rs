@@ -140,6 +140,16 @@ impl<'a> KeyChanges<'a> {
         })
     }
 
+    /// The changes of each call, without expiries. `None` if a call or a value is in doubt, or they are more than `count_max`.
+    pub(crate) fn by_each_call(&self, count_max: usize) -> Option<Vec<StoreChange>> {
+        if !self.doubtful_calls.is_empty() {
+            return None;
+        }
+        self.changes(count_max, |entry, _| {
+            matches!(entry.origin, Origin::Call(_)).then_some(entry.origin)
+        })
+    }
+
     /// The run's changes of a key. `None` if a value is unknown, or they are more than `count_max`.
     pub(crate) fn of_key(
         &self,

@@ -50,7 +50,7 @@ pub(super) fn has_leaf_off_by_amount(
 }
 
 /// The words in the bodies of the clients' writes and of webhooks, apart from keys. An id of 5 may equal a difference by chance.
-pub(super) fn sent(run: &History) -> Words {
+pub(in crate::rules) fn sent(run: &History) -> Words {
     let calls = run.operations.iter().filter(|call| {
         call.is_write() && (call.host.kind == HostKind::Client || call.webhook.is_some())
     });

@@ -1,0 +1,167 @@
+//! Tells jobs apart by the rows and keys that their claims change, as the stores' logs show them.
+//!
+//! For example, the stalled attempt has set `state = 'running'` in row 7 of `jobs`, and no other fault-free attempt writes
+//! that row. An attempt that writes it during the stall is at the same job, even if no message has its id.
+//!
+//! All jobs of a queue in Redis may share its keys, so each member of a key is a [`Part`] too.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::attempts::Attempts;
+use super::jobs::{Jobs, Stall};
+use crate::changes::{ItemId, KeyChanges, StoreChange};
+use crate::history::History;
+use crate::state::is_of_member;
+use crate::work::claims::Claim;
+
+/// Each change of a key has two whole values. A log with more is not used.
+const KEY_CHANGES_MAX: usize = 5_000;
+
+/// A row, a key or one member of a key.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Part {
+    store: Arc<str>,
+    collection: Arc<str>,
+    item: ItemId,
+    member: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Effect {
+    /// It has written the values that were there.
+    None,
+    /// It has added or removed the part. The next attempt at its job may use another, as in a table of attempts.
+    Exchange,
+    /// It has changed an item that remains, so the next attempt at its job must change that too.
+    Update,
+}
+
+/// The parts that a change has written.
+fn parts_of(change: &StoreChange) -> Vec<(Part, Effect)> {
+    let part = |member: Option<&str>| Part {
+        store: Arc::clone(&change.store),
+        collection: Arc::clone(&change.collection),
+        item: change.item.clone(),
+        member: member.map(Into::into),
+    };
+    let effect = if change.is_void() {
+        Effect::None
+    } else if change.before.is_some() && change.after.is_some() {
+        Effect::Update
+    } else {
+        Effect::Exchange
+    };
+    let mut parts = vec![(part(None), effect)];
+    if let ItemId::Key { .. } = change.item {
+        // A counter would reach another attempt's value by chance.
+        let members = change.differences().into_iter().filter(|(path, _)| is_of_member(path));
+        let values = members.flat_map(|(_, lost_and_gained)| lost_and_gained.concat());
+        parts.extend(values.map(|value| (part(Some(value)), Effect::Exchange)));
+    }
+    parts
+}
+
+/// The parts that each call has written, itself or through the server that handles it.
+pub(super) struct WrittenParts(BTreeMap<usize, Vec<(Part, Effect)>>);
+
+impl WrittenParts {
+    pub(super) fn of(run: &History) -> Self {
+        let mut by_call = BTreeMap::<_, Vec<_>>::new();
+        let mut add = |act: usize, change: &StoreChange| {
+            let handlers = &run.acts()[act].handlers;
+            let handler = if let [handler] = handlers[..] { Some(handler) } else { None };
+            for call in handler.into_iter().chain([act]) {
+                by_call.entry(call).or_default().extend(parts_of(change));
+            }
+        };
+        for act in 0..run.acts().len() {
+            let changes = run.writes_of_act(act).iter().flat_map(|write| &write.changes);
+            for change in changes.filter(|change| !change.item.primary_key().is_empty()) {
+                add(act, change);
+            }
+        }
+        for log in KeyChanges::of(run, |_| true) {
+            for change in log.by_each_call(KEY_CHANGES_MAX).iter().flatten() {
+                if let Some(call) = change.call() {
+                    add(call, change);
+                }
+            }
+        }
+        Self(by_call)
+    }
+
+    fn by(&self, calls: impl Iterator<Item = usize>) -> impl Iterator<Item = &(Part, Effect)> {
+        calls.filter_map(|call| self.0.get(&call)).flatten()
+    }
+
+    fn parts_by(&self, calls: impl Iterator<Item = usize>) -> BTreeSet<Part> {
+        self.by(calls).map(|(part, _)| part.clone()).collect()
+    }
+
+    /// The number of calls that have written any of some parts.
+    fn writer_count(&self, calls: impl Iterator<Item = usize>, parts: &BTreeSet<Part>) -> usize {
+        calls
+            .filter(|call| self.by([*call].into_iter()).any(|(part, _)| parts.contains(part)))
+            .count()
+    }
+}
+
+/// What a stalled attempt has changed so far, in the parts that are its alone.
+pub(super) struct HeldParts {
+    held: BTreeSet<Part>,
+    /// Whether it has [updated](Effect::Update) one of them in the store that it polls.
+    is_claim: bool,
+    /// The first writes of the other fault-free attempts, to parts that the stalled one never writes.
+    of_other_claims: BTreeSet<Part>,
+}
+
+impl HeldParts {
+    /// `None` if there is no such part.
+    pub(super) fn at(jobs: &Jobs<'_>, stall: Stall) -> Option<Self> {
+        let usual = &jobs.usual;
+        let written = WrittenParts::of(usual.history);
+        let attempt = jobs.attempt(stall);
+        let others = || usual.claims.iter().filter(|other| other.call != stall.claim);
+        let shared = written.parts_by(others().flat_map(Claim::calls).chain(chores(usual)));
+        let earlier = written.by(attempt.calls().filter(|call| *call < stall.step));
+        let held: Vec<_> = earlier
+            .filter(|(part, effect)| *effect != Effect::None && !shared.contains(part))
+            .collect();
+        let queue = usual.call(stall.claim).peer.as_ref().map(|peer| &peer.role);
+        let claims =
+            others().filter_map(|other| other.calls().find(|call| written.0.contains_key(call)));
+        (!held.is_empty()).then(|| Self {
+            is_claim: held
+                .iter()
+                .any(|(part, effect)| *effect == Effect::Update && Some(&part.store) == queue),
+            held: held.iter().map(|(part, _)| part.clone()).collect(),
+            of_other_claims: &written.parts_by(claims) - &written.parts_by(attempt.calls()),
+        })
+    }
+
+    /// Whether an attempt is at the stalled job. `None` if the job is not in a store whose log the run has.
+    pub(super) fn are_taken_by(&self, attempt: &Claim, written: &WrittenParts) -> Option<bool> {
+        match written.writer_count(attempt.calls(), &self.held) {
+            0 => {
+                // The run repeats the stalled attempt's claim, so a log that has been read shows that.
+                let has_log = written.writer_count(written.0.keys().copied(), &self.held) > 0;
+                (self.is_claim && has_log).then_some(false)
+            }
+            // It may only put the job back, and take another.
+            1 => Some(written.writer_count(attempt.calls(), &self.of_other_claims) == 0),
+            _ => Some(true),
+        }
+    }
+}
+
+/// The calls that workers make by themselves outside their jobs. They write such rows as a worker's entry in a registry.
+fn chores(usual: &Attempts<'_>) -> impl Iterator<Item = usize> {
+    let of_jobs: BTreeSet<_> = usual.claims.iter().flat_map(Claim::calls).collect();
+    let workers: BTreeSet<_> = of_jobs.iter().map(|call| &usual.call(*call).host.name).collect();
+    (0..usual.history.operations.len()).filter(move |call| {
+        !of_jobs.contains(call)
+            && workers.contains(&usual.call(*call).host.name)
+            && usual.history.acts()[*call].handlers.is_empty()
+    })
+}
