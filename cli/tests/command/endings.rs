@@ -18,6 +18,7 @@ fn report(workload: &str, is_fixed: bool, arguments: &[&str]) -> String {
         "name = 'bank'
          [hosts.outside]
          service = 'http'
+         idempotency = {{ header = 'Idempotency-Key' }}
          routes = [{{ request = 'GET /limits', response = {{ cents = 500 }} }}]
          [hosts.bank]
          command = ['python3', '-S', 'bank.py', 'serve', '{workload}', '{fix}']
@@ -63,6 +64,16 @@ fn a_lasting_conflict_after_a_recorded_failure_is_an_outcome() {
     let report = report("abort", false, &["run", "--fault", NO_LIMITS]);
     assert_has(&report, "bank POST /abort its retry still gets a conflict after a day");
     assert_has(&report, "UNDECIDED bank");
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_retry_that_buys_again_does_not_settle_the_first_charge() {
+    require_python!();
+    let [bug, fix] = runs("purchase", "kill bank after POST /charges");
+    assert_has(&bug, "FAILS bank: effect-recorded");
+    // Nothing tells the server that the second purchase is a retry.
+    assert_has(&fix, "UNDECIDED bank: 1 outcome needs review");
 }
 
 #[test]

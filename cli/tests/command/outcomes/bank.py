@@ -14,6 +14,7 @@ SCHEMA = """
 PRAGMA synchronous = EXTRA;
 CREATE TABLE IF NOT EXISTS intents (key TEXT PRIMARY KEY, state TEXT, started_at INTEGER, body TEXT);
 CREATE TABLE IF NOT EXISTS refunds (name TEXT PRIMARY KEY, state TEXT, created_at INTEGER);
+CREATE TABLE IF NOT EXISTS purchases (id INTEGER PRIMARY KEY, state TEXT);
 CREATE TABLE IF NOT EXISTS accounts AS SELECT 'ann' AS name, 1000 AS cents;
 """
 
@@ -22,9 +23,9 @@ def connect():
     return sqlite3.connect("/data/bank.db", isolation_level=None, check_same_thread=False)
 
 
-def call(method, path, body=""):
+def call(method, path, body="", headers=None):
     with contextlib.suppress(OSError):
-        return request("outside", method, path, body, timeout=5).status < 300
+        return request("outside", method, path, body, headers, timeout=5).status < 300
     return False
 
 
@@ -73,11 +74,26 @@ def order(db, incoming):
     return 422 if IS_FIXED and not db.execute("SELECT 1 FROM intents WHERE body = ?", [body]).fetchone() else 200
 
 
+def charge(db, number):
+    headers = {"Idempotency-Key": f"purchase-{number}", "Content-Type": "application/json"}
+    if call("POST", "/charges", json.dumps({"order": number, "amount": 1200}), headers):
+        db.execute("UPDATE purchases SET state = 'paid' WHERE id = ?", [number])
+
+
+def purchase(db, _):
+    """Without the fix, nothing finishes a purchase whose server has died."""
+    charge(db, db.execute("INSERT INTO purchases (state) VALUES ('pending')").lastrowid)
+    return 201
+
+
 def serve():
     db = connect()
     db.executescript(SCHEMA)
     if WORKLOAD == "refund":
         threading.Thread(target=give_up_refunds, daemon=True).start()
+    if IS_FIXED:
+        for (number,) in db.execute("SELECT id FROM purchases WHERE state = 'pending'").fetchall():
+            charge(db, number)
     if WORKLOAD == "notice":
         call("POST", "/messages", json.dumps({"text": "the bank has started"}))
     # Without the fix, each start repeats the notice of the stored deposit.
@@ -89,12 +105,15 @@ def serve():
             call("POST", "/messages", json.dumps({"text": "ann has paid"}))
         return 200
 
-    handler = {"refund": refund, "deposit": deposit, "order": order, "notice": notice}.get(WORKLOAD, checkout)
+    handlers = {"refund": refund, "deposit": deposit, "order": order, "notice": notice, "purchase": purchase}
+    handler = handlers.get(WORKLOAD, checkout)
     Server(lambda incoming: incoming.respond(200 if incoming.path == "/login" else handler(db, incoming))).serve_forever()
 
 
 def send():
     headers = {"Idempotency-Key": "cart-5521", "Content-Type": "application/json"}
+    if WORKLOAD == "purchase":
+        del headers["Idempotency-Key"]
     return request("bank", "POST", f"/{WORKLOAD}", json.dumps({"item": "mug"}), headers=headers, timeout=20).status < 300
 
 

@@ -30,7 +30,7 @@ use crate::baseline::Baseline;
 use crate::changes::RowVersions;
 use crate::history::History;
 use crate::operation::Operation;
-use crate::outside;
+use crate::outside::{self, OutsideWrite};
 use crate::purpose::Purpose;
 use crate::rows::{TableDifference, TableId};
 use crate::rules::cleanup::{self, Cleanup};
@@ -326,6 +326,9 @@ impl Comparison<'_> {
             Comparison { failed, look, references, baseline, run, least, tables, counts_once };
         let mut anomalies =
             comparison.against_nearest(&resent.allowed(twice, late, counts_once))?;
+        if !counts_once && anomalies.iter().all(|anomaly| anomaly.excuse.is_some()) {
+            anomalies.extend(comparison.unrecorded_effects([once, twice])?);
+        }
         let is_blocked = answer == Answer::Conflict && has_done_nothing;
         comparison.weigh(&mut anomalies, is_blocked, is_last);
         let account = Arc::new(comparison.account(&retries));
@@ -355,6 +358,21 @@ impl Comparison<'_> {
                 }
             }
         }
+        Ok(anomalies)
+    }
+
+    /// If both attempts have made their effects, only the reference that has them twice shows whether each has its record.
+    fn unrecorded_effects(
+        &self,
+        [once, twice]: [&Arc<History>; 2],
+    ) -> Result<Vec<Anomaly>, NotJudged> {
+        let [own, single, double] = [self.run, once, twice].map(|run| lasting_effects(run).count());
+        if own != double || own == single {
+            return Ok(Vec::new());
+        }
+        let mut anomalies = self.against(twice, Compared::WithRetries)?;
+        anomalies
+            .retain(|one| one.rule == DefaultRule::EffectRecorded.into() && one.excuse.is_none());
         Ok(anomalies)
     }
 
@@ -555,10 +573,13 @@ fn may_record_failure(anomaly: &Anomaly) -> bool {
 /// Whether a second request pays again and changes no row. The record of the first payment is then still lacking.
 fn hides_second_payment([once, twice]: [&History; 2], baseline: &Baseline) -> bool {
     let payments = |run: &History| {
-        let lasting = outside::effects(&run.writes).filter(|effect| !effect.is_cancelled);
-        lasting.filter(|effect| Purpose::of(effect) == Purpose::Payment).count()
+        lasting_effects(run).filter(|effect| Purpose::of(effect) == Purpose::Payment).count()
     };
     payments(twice) > payments(once) && retries::differing_tables(twice, once, baseline).is_empty()
+}
+
+fn lasting_effects(run: &History) -> impl Iterator<Item = &OutsideWrite> {
+    outside::effects(&run.writes).filter(|effect| !effect.is_cancelled)
 }
 
 /// Each selection of some but not all of the requests.
