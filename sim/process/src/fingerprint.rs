@@ -23,7 +23,7 @@ static HASHES: Mutex<BTreeMap<Revision, Hash>> = Mutex::new(BTreeMap::new());
 /// The SHA-256 of a regular file.
 pub(crate) fn of_file(path: &Path) -> io::Result<Hash> {
     let file = regular(path)?;
-    let revision = (file.dev(), file.ino(), file.len(), file.ctime(), file.ctime_nsec());
+    let revision = revision(&file);
     let mut cache = HASHES.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(hash) = cache.get(&revision) {
         return Ok(*hash);
@@ -34,6 +34,10 @@ pub(crate) fn of_file(path: &Path) -> io::Result<Hash> {
         cache.insert(revision, hash);
     }
     Ok(hash)
+}
+
+pub(crate) fn revision(file: &fs::Metadata) -> Revision {
+    (file.dev(), file.ino(), file.len(), file.ctime(), file.ctime_nsec())
 }
 
 /// Whether another edit might leave a file's change time as it is.

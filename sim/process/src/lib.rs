@@ -27,6 +27,7 @@ mod cpu_time;
 mod data;
 mod doctor;
 mod events;
+mod executable_hash;
 mod expand;
 mod export;
 mod failure;

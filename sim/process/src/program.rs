@@ -17,8 +17,9 @@ use holdover_logs::Mapping;
 use crate::container::{Container, Overrides};
 use crate::data::{Data, FirstBootObserver, VolumeSource};
 use crate::events::{EventPattern, OwnEvents};
+use crate::executable_hash;
 use crate::export::Export;
-use crate::fingerprint::{self, Hash};
+use crate::fingerprint::Hash;
 use crate::inputs::Inputs;
 
 /// Variables that say where software is installed. No others are inherited, so that a run does not
@@ -387,7 +388,7 @@ impl Program {
         let files = self.resolve_executable().into_iter().chain(arguments).filter_map(|path| {
             // The image's digest covers its own files.
             let unmounted = || self.container.is_none().then(|| self.directory.join(&path));
-            let hash = fingerprint::of_file(&self.mounted(&path).or_else(unmounted)?).ok()?;
+            let hash = executable_hash::of(&self.mounted(&path).or_else(unmounted)?).ok()?;
             Some((path.file_name()?.to_string_lossy().into(), hash))
         });
         files.chain(self.data_hashes.iter().map(|(name, hash)| ((*name).into(), *hash))).collect()

@@ -8,6 +8,7 @@ use holdover_engine::world::START_UNIX_NS;
 
 use super::error::ServiceError;
 use crate::data::{Data, DataSource};
+use crate::executable_hash;
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
 use crate::prepared::Job;
@@ -60,7 +61,7 @@ impl Recipe {
 
     /// The identity of the data in saved plans.
     fn key(&self, base: Hash, start_unix_ns: u64) -> Result<Hash, String> {
-        let server = fingerprint::of_file(&self.server)
+        let server = executable_hash::of(&self.server)
             .map_err(|error| ServiceError::unreadable(&self.server)(error).to_string())?;
         let arguments = self.program.arguments.iter().map(|argument| argument.as_encoded_bytes());
         let scripts = self.scripts.iter().map(|(_, content)| &content[..]);
