@@ -195,7 +195,9 @@ fn replay_all(
         // The plan may be in the directory that takes the place of the named one.
         let place = plan.plans()[0].0.parent().unwrap_or(directory).display().to_string();
         let of_plan = |saved: &SavedPlan| system(&place, saved);
-        for one in plan.replay(&of_plan)? {
+        for mut one in plan.replay(&of_plan)? {
+            let answers = AnswerFile::of(&directory::of_plan(&one.file), &one.shown.saved.system);
+            one.shown.review_outcomes(&answers)?;
             if arguments.update {
                 updated += usize::from(one.update(&of_plan(&one.shown.saved)?)?);
             }
@@ -234,9 +236,8 @@ impl Table {
         } else {
             crate::say(&terminal::corpus(&replayed));
         }
-        let is_refound = |one: &Replayed| one.standing().is_refound();
-        cases.write(|| case::of_corpus(&replayed, is_refound))?;
-        let holds = replayed.len() == plans && replayed.iter().all(is_refound);
+        cases.write(|| case::of_corpus(&replayed, Replayed::is_as_expected))?;
+        let holds = replayed.len() == plans && replayed.iter().all(Replayed::is_as_expected);
         Ok(if holds { Verdict::Holds } else { Verdict::Found })
     }
 }

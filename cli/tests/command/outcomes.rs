@@ -129,6 +129,20 @@ fn a_sweep_leaves_its_outcomes_for_review_and_passes_after_it() {
 }
 
 #[test]
+fn a_saved_plan_that_no_longer_fails_still_has_its_outcome() {
+    require_python!();
+    let folder = folder();
+    let path = folder.path();
+    write_shop(path, "silent");
+    assert_has(&report(path, &format!("run|--fault|{REJECTION}|--save|seeds"), 1), "\nFAILS shop");
+    write_shop(path, "records");
+    // Its one run has no fault, so only the saved plan can have the outcome.
+    for command in ["sweep|--seeds|1", "replay|--all|seeds"] {
+        assert_has(&report(path, command, 1), "`failed`, not `shipped`");
+    }
+}
+
+#[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_merge_reviews_the_outcomes_of_its_shards_and_a_bug_fails() {
     require_python!();

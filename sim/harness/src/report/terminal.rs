@@ -448,6 +448,7 @@ pub fn corpus(replayed: &[Replayed]) -> String {
         if let Some(warning) = one.shown.saved.program_warning() {
             let _ = writeln!(text, "  {warning}");
         }
+        text += &printable(&one.shown.review.text());
     }
     let saved = replayed.iter().filter(|one| !one.shown.saved.is_handwritten());
     let count = |standing| saved.clone().filter(|one| one.standing() == standing).count();

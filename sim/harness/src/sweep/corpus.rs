@@ -165,6 +165,12 @@ impl Replayed {
         self.shown.run.finding.is_some() || self.shown.divergence.is_some()
     }
 
+    /// Returns whether it has reproduced its verdict, and the answers accept its [outcomes](Shown::review_outcomes).
+    #[doc(hidden)]
+    pub fn is_as_expected(&self) -> bool {
+        self.standing().is_refound() && self.shown.review.passes()
+    }
+
     /// Gives the plan to a system with another name, whatever its verdict. Returns whether the name has changed.
     ///
     /// # Errors

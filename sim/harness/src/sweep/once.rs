@@ -116,7 +116,7 @@ impl Once {
             ..Counts::default()
         };
         let unjudged_rules = std::mem::take(&mut activity.unjudged_rules);
-        counts.observations.outcomes = SeenOutcomes::of_run(&activity, None);
+        counts.observations.outcomes = SeenOutcomes::of_run(&activity);
         counts.observations.add_activity(activity);
         counts.add_subscriptions(run.heard.iter().cloned());
         let rules = system.rules(&plan.work)?;

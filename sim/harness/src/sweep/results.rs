@@ -240,9 +240,12 @@ impl Results {
         results
     }
 
-    /// Adds the replays of the regression corpus.
+    /// Adds the replays of the regression corpus, with their outcomes.
     pub fn add_corpus(&mut self, replayed: &[Replayed]) {
         self.corpus.extend(replayed.iter().map(ReplayRecord::of));
+        for Replayed { shown, .. } in replayed {
+            self.counts.observations.outcomes.add(shown.outcomes.clone().with_plan(&shown.saved));
+        }
     }
 
     /// Whether a signal before its last run, or a panic, stopped the sweep.

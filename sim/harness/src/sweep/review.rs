@@ -43,19 +43,25 @@ impl Example {
 pub(crate) struct SeenOutcomes(Vec<Seen>);
 
 impl SeenOutcomes {
-    pub(super) fn of_run(activity: &Activity, saved: Option<&SavedPlan>) -> Self {
-        let labels = Labels::default();
-        let planned = saved.into_iter().flat_map(|saved| &saved.plan.faults);
-        let faults: Vec<_> = planned.map(|planned| labels.describe(planned)).collect();
-        let toml = saved.map(SavedPlan::to_toml);
+    pub(super) fn of_run(activity: &Activity) -> Self {
         let mut all = Self::default();
         for outcome in &activity.outcomes {
             let doubt = activity.doubts.iter().find(|doubt| doubt.outcome == *outcome);
             let evidence = doubt.map_or_default(|doubt| doubt.evidence.clone());
-            let example = Example { faults: faults.clone(), toml: toml.clone(), evidence };
+            let example = Example { faults: Vec::new(), toml: None, evidence };
             all.insert(Seen { outcome: outcome.clone(), runs: 1, example: Some(example) });
         }
         all
+    }
+
+    /// Gives the outcomes of one run its plan, so that a sweep can show and replay them.
+    pub(super) fn with_plan(mut self, saved: &SavedPlan) -> Self {
+        let labels = Labels::default();
+        for example in self.0.iter_mut().filter_map(|seen| seen.example.as_mut()) {
+            example.faults = saved.plan.faults.iter().map(|one| labels.describe(one)).collect();
+            example.toml = Some(saved.to_toml());
+        }
+        self
     }
 
     /// Adds an outcome that belongs to no single run.

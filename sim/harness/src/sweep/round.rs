@@ -281,5 +281,5 @@ fn examples(
     }
     let plan = capture.map_or_else(|| plan.clone(), |capture| anchored(plan, run, &capture));
     let saved = save_run(&sweep.system, &plan, run);
-    SeenOutcomes::of_run(activity, Some(&saved))
+    SeenOutcomes::of_run(activity).with_plan(&saved)
 }

@@ -35,7 +35,7 @@ pub struct Shown {
     pub divergence: Option<Divergence>,
     /// What a replay has found out about a saved failure that holds, or about a plan that has tested nothing.
     examination: Option<Examination>,
-    outcomes: SeenOutcomes,
+    pub(super) outcomes: SeenOutcomes,
     /// Empty until the answers have been applied.
     pub(crate) review: Review,
 }
@@ -299,7 +299,7 @@ fn replay_as_planned(examiner: &Examiner<'_>, mut saved: SavedPlan) -> Result<Sh
             examination = Some(Examination { status: PlanStatus::Stale, nearby_runs: 0, reason });
         }
     }
-    let outcomes = SeenOutcomes::of_run(&activity, None);
+    let outcomes = SeenOutcomes::of_run(&activity);
     Ok(Shown { examination, outcomes, ..Shown::new(saved, run, divergence) })
 }
 
