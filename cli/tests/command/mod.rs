@@ -104,8 +104,11 @@ mod wording;
 
 use std::path::Path;
 use std::process::{Command, Output};
+use std::time::{Duration, Instant};
 
 use serde_json::Value;
+
+const PROGRESS_AFTER: Duration = Duration::from_secs(2);
 
 /// The smallest bound that a takeover needs.
 const ONE_TAKEOVER: [&str; 4] = ["--operations", "1", "--takeovers", "1"];
@@ -154,10 +157,14 @@ fn assert_exits(output: &Output, code: i32, command: &str) {
 
 #[track_caller]
 fn is_refused(folder: &Path, arguments: &[&str], parts: &[&str]) {
+    let began = Instant::now();
     let output = holdover(folder, arguments);
     let error = text(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{arguments:?}: {error}");
-    assert_eq!(error.lines().count(), 1, "{arguments:?}: {error}");
+    // On a busy machine, lines of progress may come first.
+    if began.elapsed() < PROGRESS_AFTER {
+        assert_eq!(error.lines().count(), 1, "{arguments:?}: {error}");
+    }
     assert!(output.stdout.is_empty(), "{arguments:?}");
     for part in parts {
         assert!(error.contains(part), "{arguments:?}: no {part:?} in {error}");

@@ -345,6 +345,22 @@ fn the_log_of_redis_shows_a_successor_whose_requests_name_no_job() {
     assert_run(deposits("anonymous").path(), fault, 0, &[HOLDS]);
 }
 
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_key_of_the_successors_own_worker_does_not_hide_its_job() {
+    let fault = "stall worker-1 -> db until a successor has finished the job before EVAL #7fa976";
+    assert_run(deposits("lists unfenced").path(), fault, 1, &["FAILED no-stale-effect"]);
+    assert_run(deposits("lists").path(), fault, 0, &[HOLDS]);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn an_amount_that_is_added_twice_fails_unless_its_key_expires_within_a_day() {
+    let fault = "duplicate a request ann -> web at POST /deposits";
+    assert_run(deposits("counts").path(), fault, 1, &["FAILED same-data: the key `usage`"]);
+    assert_run(deposits("counts hourly").path(), fault, 0, &["rule same-data: holds"]);
+}
+
 /// `expected` has a letter for each row: `p` passes, `F` fails, `-` is not exercised and `?` may be any.
 #[track_caller]
 fn assert_deposits(checklist: &str, mode: &str, expected: &str) {

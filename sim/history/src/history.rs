@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::{Arc, OnceLock};
 
+use holdover_standin::Fate;
 use holdover_wire::{Boundary, Cells, ResponseClass};
 
 use crate::cause::flow::{self, Cause, Step};
@@ -333,9 +334,10 @@ impl History {
         calls.map(|request| self.operations[request.call].at_ns).max().unwrap_or(0)
     }
 
-    /// Whether a stand-in has received a write on the route of `model` from some time on.
+    /// Whether a stand-in has received a write on the route of `model` from some time on, and has not only replayed its answer.
     pub(crate) fn has_write_since(&self, model: &OutsideWrite, since_ns: u64) -> bool {
-        self.writes.iter().any(|write| write.at_ns >= since_ns && write.route() == model.route())
+        let mut later = self.writes.iter().filter(|write| write.at_ns >= since_ns);
+        later.any(|write| write.route() == model.route() && write.write.fate != Fate::Replayed)
     }
 
     /// Whether a host has synced its disk in a span of time.

@@ -42,6 +42,9 @@ fn cached_in(directory: &Path, path: &Path) -> io::Result<Hash> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs::File;
+    use std::time::UNIX_EPOCH;
+
     use super::*;
 
     #[test]
@@ -53,7 +56,10 @@ mod tests {
         assert_eq!(cached_in(cache.path(), program).unwrap(), expected);
         let entry = fs::read_dir(cache.path()).unwrap().next().unwrap().unwrap().path();
         let stored = fs::read(&entry).unwrap();
+        let modified = || entry.metadata().unwrap().modified().unwrap();
+        File::open(&entry).unwrap().set_modified(UNIX_EPOCH).unwrap();
         assert_eq!(cached_in(cache.path(), program).unwrap(), expected);
+        assert_eq!(modified(), UNIX_EPOCH, "an intact entry is not written again");
         for damaged in [&[][..], &stored[..40], &[&[0; 32], &stored[32..]].concat()] {
             fs::write(&entry, damaged).unwrap();
             assert_eq!(cached_in(cache.path(), program).unwrap(), expected);

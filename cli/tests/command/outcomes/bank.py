@@ -86,14 +86,21 @@ def purchase(db, _):
     return 201
 
 
+def finish_purchases():
+    db = connect()
+    while True:
+        time.sleep(3600)
+        for (number,) in db.execute("SELECT id FROM purchases WHERE state = 'pending'").fetchall():
+            charge(db, number)
+
+
 def serve():
     db = connect()
     db.executescript(SCHEMA)
     if WORKLOAD == "refund":
         threading.Thread(target=give_up_refunds, daemon=True).start()
-    if IS_FIXED:
-        for (number,) in db.execute("SELECT id FROM purchases WHERE state = 'pending'").fetchall():
-            charge(db, number)
+    if WORKLOAD == "purchase" and IS_FIXED:
+        threading.Thread(target=finish_purchases, daemon=True).start()
     if WORKLOAD == "notice":
         call("POST", "/messages", json.dumps({"text": "the bank has started"}))
     # Without the fix, each start repeats the notice of the stored deposit.

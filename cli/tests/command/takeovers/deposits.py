@@ -46,6 +46,21 @@ if redis.call('HGET', 'owners', deposit) == ARGV[1] or ARGV[2] == 'True' then
     redis.call('ZREM', 'leases', deposit)
 end
 return 'settled'"""
+# Each worker has a list of its own, from which the other takes back a deposit that it sees for the third time.
+MOVE = """-- move
+for _, list in ipairs(redis.call('KEYS', 'processing:*')) do
+    if list ~= ARGV[1] and redis.call('INCR', 'age:' .. list) == 3 then
+        redis.call('LMOVE', list, 'deposits', 'LEFT', 'RIGHT')
+        redis.call('DEL', 'age:' .. list)
+        return false
+    end
+end
+return redis.call('LMOVE', 'deposits', ARGV[1], 'LEFT', 'RIGHT')"""
+REMOVE = """-- remove
+if redis.call('LREM', ARGV[1], 1, ARGV[2]) == 1 or ARGV[3] == 'True' then
+    redis.call('HINCRBY', 'balances', string.match(ARGV[2], '(%a+) (%d+)'))
+end
+return 'removed'"""
 
 
 def command(*arguments):
@@ -70,6 +85,9 @@ def evaluate(script, *arguments):
 def submit(request):
     intent = "{account} {cents}".format(**json.loads(request.body))
     stored = evaluate(SUBMIT, request.headers["Idempotency-Key"], intent, "requeues" in MODE)
+    if "counts" in MODE:
+        command("INCRBY", "usage", intent.split()[1])
+        command("EXPIRE", "usage", 3600 if "hourly" in MODE else 60 * 86400)
     if "snapshots" in MODE:
         command("SAVE")
     is_accepted = stored == intent or "ignores-payload" in MODE
@@ -93,12 +111,18 @@ def work():
     if "notifies-at-boot" in MODE:
         time.sleep(1)
         notify("ann")
+    own_list = f"processing:{_socket.gethostname()}"
+    if "lists" in MODE:
+        time.sleep(int(own_list[-1]) / 2)
     while True:
         time.sleep(4)
         try:
             if "anonymous" in MODE:
                 if evaluate(TAKE, _socket.gethostname()):
                     evaluate(SETTLE, _socket.gethostname(), "unfenced" in MODE)
+            elif "lists" in MODE:
+                if taken := evaluate(MOVE, own_list):
+                    evaluate(REMOVE, own_list, taken, "unfenced" in MODE)
             elif claim := evaluate(CLAIM, 3600 if "patient" in MODE else 15):
                 evaluate(BOOK, *claim.split(), "unfenced" in MODE)
                 if "notifies" in MODE:

@@ -457,6 +457,12 @@ pub fn corpus(replayed: &[Replayed]) -> String {
     if let now @ 1.. = count(Standing::HoldsNow) {
         let _ = write!(text, "; {now} hold now");
     }
+    if let open @ 1.. = replayed.iter().filter(|one| !one.shown.review.passes()).count() {
+        let _ = write!(
+            text,
+            "; {open} with an outcome that is not accepted: a sweep leaves it for `holdover review`"
+        );
+    }
     // Refreshing a plan from another architecture would only make it stale there.
     let native =
         saved.clone().filter(|one| one.shown.saved.provenance.other_architecture().is_none());

@@ -38,9 +38,9 @@ pub(super) fn doubt(doubt: Doubt) -> &'static str {
 /// Continues "with".
 pub(crate) fn gap_name(gap: Gap, host: &str, subject: &str) -> String {
     match gap {
-        Gap::NoReference => "a run for which no fault-free run could be made".into(),
-        Gap::UncertainRequests => "a run with several requests of unknown result".into(),
         Gap::LateWrite => format!("an unseen change by {host} after a stall at `{subject}`"),
+        Gap::NoSuccessor => format!("a stall of {host} in which nobody took its job over"),
+        Gap::FailedTakeover => format!("a takeover from {host} that could not be completed"),
         Gap::NoWitness => format!("no witness for {subject}"),
         Gap::MissingReceipt(kind) => format!("a missing receipt `{kind}` for {subject}"),
         Gap::NeedsServer => format!("{subject} at {host}"),
@@ -59,9 +59,9 @@ pub(crate) fn gap_name(gap: Gap, host: &str, subject: &str) -> String {
 /// Continues "To close the gap,".
 pub(super) fn remedy(gap: Gap) -> &'static str {
     match gap {
-        Gap::NoReference => "make the workload pass without faults, whatever its timing",
-        Gap::UncertainRequests => "let a client stop at its first failed write",
         Gap::LateWrite => "let holdover read the data that the worker changes",
+        Gap::NoSuccessor => "run a second worker, and whatever gives it an abandoned job",
+        Gap::FailedTakeover => "remove the reason that the note about this stall gives",
         Gap::NoWitness => "remove the reason that the report gives for this rule",
         Gap::MissingReceipt(_) => "log that receipt, also after a restart",
         Gap::NeedsServer => "run a real server in place of the stand-in",

@@ -67,9 +67,8 @@ fn client(client: Client) -> &'static str {
         Client::SentTwice => {
             "A write without a key was carried out twice. Beside a run that has it once:"
         }
-        Client::Unmatched => {
-            "No fault-free run has the clients' requests. Beside their usual workload:"
-        }
+        Client::Uncertain => "Several writes failed. Beside a run with all or none of them:",
+        Client::Unmatched => "No fault-free run has the clients' requests. Beside the nearest run:",
         Client::Raced => "Two requests raced. Beside a run that has them in sequence:",
     }
 }

@@ -94,7 +94,11 @@ impl ReplayRecord {
         let Replayed { file, shown } = replayed;
         let (expected, found) = (&shown.saved.expected, shown.found());
         let examination = shown.examination();
-        let held = || examination.as_ref().map_or("all rules held".into(), ToString::to_string);
+        let held = || {
+            let undecided = shown.review.bug_count().or_else(|| shown.review.open_count());
+            let examined = examination.as_ref().map(ToString::to_string);
+            undecided.or(examined).unwrap_or_else(|| "all rules held".into())
+        };
         let explanation = shown.run.finding.as_ref().map_or_else(held, Finding::explanation);
         let (standing, is_handwritten) = (replayed.label(), shown.saved.is_handwritten());
         let saved_as =

@@ -16,7 +16,7 @@ use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::comparison::is_generated;
 use crate::history::History;
-use crate::outcome::{Change, Client, Comparer, Difference, Found, Gap, Kind, Outcome};
+use crate::outcome::{Client, Comparer, Difference, Found, Kind, Outcome};
 use crate::rules::{copies, retries};
 use crate::snapshot::{Collection, CollectionKind};
 
@@ -75,18 +75,22 @@ impl Ending<'_> {
             Some(race) => self.visit_orders(race, &first, &mut visit),
             None => self.visit_references(&first, baseline, &mut visit),
         };
-        let unchecked = |gap| vec![Outcome::of_check("", "", Change::Unchecked(gap))];
-        let nearest = match (latest.filter(Found::is_empty), is_complete) {
-            (Some(equal), _) if equal.is_final() => all.last().map(|one| (one, BTreeSet::new())),
-            (Some(_), _) | (None, Some(true)) => {
-                let drift = self.drift(&comparer);
-                self.nearest(&first, &all, |run, allowed| compare(run, allowed, &drift))
-            }
-            (None, Some(false)) => return unchecked(Gap::UncertainRequests),
-            (None, None) => return unchecked(Gap::NoReference),
+        if all.is_empty() {
+            all.push(Allowed::new(Arc::clone(&baseline.runs[0]), Client::Unmatched));
+        }
+        let nearest = if latest.is_some_and(|found| found.is_final()) {
+            all.last().map(|equal| (equal, BTreeSet::new()))
+        } else {
+            let drift = self.drift(&comparer);
+            self.nearest(&first, &all, |run, allowed| compare(run, allowed, &drift))
         };
         let Some((allowed, differences)) = nearest else { return Vec::new() };
-        let mut outcomes = vec![Outcome { client: allowed.client, differences }];
+        let client = match is_complete {
+            Some(true) => allowed.client,
+            Some(false) => Client::Uncertain,
+            None => Client::Unmatched,
+        };
+        let mut outcomes = vec![Outcome { client, differences }];
         if let Some(once) = &allowed.once {
             let differences = comparer.compare(&allowed.history, once).differences();
             if !only_creates_objects(&differences) {
@@ -150,7 +154,7 @@ impl Ending<'_> {
         })
     }
 
-    /// Returns whether the run must end as one of the references that were visited.
+    /// Returns whether the run must end as one of the references that were visited. `None` if one of them cannot be made.
     fn visit_orders(&self, race: &Race, run: &History, visit: Visitor<'_>) -> Option<bool> {
         let mut references = vec![Reference::Serial { first: 0, shift_ns: 0 }];
         // A webhook is compared only with the test's order.
@@ -178,10 +182,7 @@ impl Ending<'_> {
         let matched =
             |seed, bound| self.run.get(Reference::SameRequests { seed, run, baseline, bound });
         let mut seed = Seed::Shared;
-        let Some(mut most) = matched(seed, Bound::Most) else {
-            visit(Allowed::new(self.run.get(Reference::Whole(seed))?, Client::Unmatched));
-            return Some(true);
-        };
+        let mut most = matched(seed, Bound::Most)?;
         if draws_other_values(run, &most) {
             seed = Seed::Own { until: None };
             most = matched(seed, Bound::Most)?;

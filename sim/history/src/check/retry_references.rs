@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::anomaly::Compared;
 use super::not_judged::NotJudged;
-use super::references::{Reference, References};
+use super::references::{Reference, References, count_once};
 use crate::alignment::Alignment;
 use crate::history::History;
 use crate::operation::Operation;
@@ -80,4 +80,19 @@ impl<'a> RetryReferences<'a> {
         }
         all
     }
+}
+
+/// The reference in which a run's retries are second requests. `None` if it has no retry that may count twice.
+pub(super) fn with_second_requests(
+    run: &History,
+    once: &Arc<History>,
+    references: &dyn References,
+) -> Option<Arc<History>> {
+    let alignment = Alignment::of(run, once, &references.baseline());
+    let retried = RetryReferences::new(&alignment, &retries::first_attempts(run), once, references);
+    if retried.calls.is_empty() {
+        return None;
+    }
+    let twice = retried.twice().ok()?;
+    (!count_once(run, &retried.calls, [once, &twice], references)).then_some(twice)
 }

@@ -3,6 +3,7 @@
 //! A table counts only if it differs at every look, and if time alone does not change it. After skipped time, only a
 //! doubled change is new damage, or the missing record of an effect that was overdue.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -12,6 +13,7 @@ use super::look::{Check, Look, Moment, Place, ReadRows, Run};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
 use super::references::{Reference, References, Seed, cancellation, stoppage, without};
+use super::retry_references::with_second_requests;
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
 use crate::alignment::Alignment;
@@ -120,9 +122,15 @@ impl Rows {
         let comparison = Comparison { look, references, read, compared };
         if let Moment::Late { from_ns } = look.moment {
             let Judgement { mut violations, owed, .. } = judgement;
-            // A retry may have rightly doubled other tables before the skip.
+            // A retry may have rightly doubled a table before the skip, or have left that to a later job.
+            let beyond_retries = LazyCell::new(|| {
+                let twice = with_second_requests(run, comparison.compared.most().0, references)?;
+                rows::differing_tables(run, &twice, baseline)
+            });
             let is_new = |table: &TableDifference| {
-                run.retries.is_empty() || rows::is_written_since(table, run, from_ns)
+                run.retries.is_empty()
+                    || rows::is_written_since(table, run, from_ns)
+                        && beyond_retries.as_ref().is_none_or(|all| all.contains(&table.id()))
             };
             violations.retain(|violation| match violation.breach {
                 RowBreach::Repeated => is_new(&violation.table),

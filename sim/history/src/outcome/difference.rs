@@ -32,7 +32,10 @@ pub enum Client {
     SentTwice,
     /// Two requests have raced. The reference has them in sequence.
     Raced,
-    /// No fault-free run has their requests, as after a login that only an error causes. The reference has the whole workload.
+    /// Several may or may not have been carried out. The reference has all of those, or none.
+    Uncertain,
+    /// No fault-free run has their requests, as after a login that only an error causes. The reference is the nearest that
+    /// could be made, or else has the whole workload.
     Unmatched,
 }
 
@@ -100,12 +103,12 @@ pub enum Change {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Gap {
-    /// A fault-free run that the comparison needs has failed.
-    NoReference,
-    /// Several of its requests may or may not have been carried out, and no reference has each combination.
-    UncertainRequests,
     /// Nothing shows what a replaced worker's late request has changed.
     LateWrite,
+    /// No other attempt was seen to claim the job of a stalled worker.
+    NoSuccessor,
+    /// A run with a stalled worker has failed or met a limit, or its state could not be read.
+    FailedTakeover,
     /// The rest are about a whole sweep. No run could have broken a rule.
     NoWitness,
     MissingReceipt(EventKind),

@@ -32,10 +32,6 @@ impl CollectionId {
         self.project_depth
     }
 
-    pub(crate) fn expires(&self) -> bool {
-        self.apart == Some(Omission::Expires)
-    }
-
     /// Its pattern or the name of one of its records, without the project's directory.
     pub(crate) fn local<'a>(&self, name: &'a str) -> &'a str {
         name.splitn(self.project_depth + 1, '/').last().unwrap_or(name)
@@ -81,6 +77,12 @@ pub(crate) struct Collection {
 }
 
 impl Collection {
+    /// Whether its keys expire, but only after the day for which a run looks ahead.
+    pub(super) fn expires_late(&self) -> bool {
+        const DAY_NS: u64 = 86_400_000_000_000;
+        self.omission == Some(Omission::Expires) && self.ttls_ns.values().min() > Some(&DAY_NS)
+    }
+
     pub(crate) fn values(&self, path: &str) -> &[Value] {
         self.fields.get(path).map_or(&[], Vec::as_slice)
     }

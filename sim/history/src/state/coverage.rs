@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::collection::CollectionId;
+use super::collection::{Collection, CollectionId};
 use super::layout::Precision;
 use super::leaves::{SIZE, is_hash};
 use super::record::{Omission, PRESENCE, Source};
@@ -32,6 +32,10 @@ pub fn coverage(baseline: &Baseline) -> Vec<Coverage> {
     let states: Vec<_> = baseline.runs.iter().filter_map(|run| baseline.state.view(run)).collect();
     for (id, fields) in &baseline.state.collections {
         let collection = states.iter().find_map(|state| state.collections.get(id));
+        if collection.is_some_and(Collection::expires_late) {
+            all.push(Coverage::of(id, PRESENCE, None));
+            continue;
+        }
         let failure = collection.and_then(|own| own.failed_status).map(Omission::Fails);
         let mut omitted = Vec::new();
         for (path, precision) in fields.iter().flatten() {

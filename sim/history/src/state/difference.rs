@@ -125,12 +125,12 @@ pub(crate) fn differences(states: [&State; 2], layout: &Layout, drawn: &[f64]) -
     all
 }
 
-/// The numbers that differ in keys which expire, and which both runs still have.
+/// The numbers that differ in keys which expire after more than a day, and which both runs still have.
 pub(crate) fn expiring_numbers(states: [&State; 2]) -> Vec<Difference> {
     if states[0].redis_replicas != states[1].redis_replicas {
         return Vec::new();
     }
-    let expiring = states[0].collections.iter().filter(|(id, _)| id.expires());
+    let expiring = states[0].collections.iter().filter(|(_, keys)| keys.expires_late());
     let all = expiring.map(|(id, collection)| {
         let fields = collection.fields.keys().filter_map(|path| {
             field(path, states.map(|state| state.values(id, path)), &Precision::Values)

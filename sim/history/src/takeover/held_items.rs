@@ -33,7 +33,7 @@ enum Effect {
     None,
     /// It has added or removed the part. The next attempt at its job may use another, as in a table of attempts.
     Exchange,
-    /// It has changed an item that remains, so the next attempt at its job must change that too.
+    /// It has changed an item that remains, so nobody gets its job without a further change of that.
     Update,
 }
 
@@ -110,6 +110,8 @@ impl WrittenParts {
 /// What a stalled attempt has changed so far, in the parts that are its alone.
 pub(super) struct HeldParts {
     held: BTreeSet<Part>,
+    /// A run with the stall has the same calls before this one.
+    stalled_step: usize,
     /// Whether it has [updated](Effect::Update) one of them in the store that it polls.
     is_claim: bool,
     /// The first writes of the other fault-free attempts, to parts that the stalled one never writes.
@@ -135,23 +137,29 @@ impl HeldParts {
             is_claim: held
                 .iter()
                 .any(|(part, effect)| *effect == Effect::Update && Some(&part.store) == queue),
+            stalled_step: stall.step,
             held: held.iter().map(|(part, _)| part.clone()).collect(),
             of_other_claims: &written.parts_by(claims) - &written.parts_by(attempt.calls()),
         })
     }
 
-    /// Whether an attempt is at the stalled job. `None` if the job is not in a store whose log the run has.
+    /// Whether an attempt is at the stalled job. `None` if the log allows both answers.
     pub(super) fn are_taken_by(&self, attempt: &Claim, written: &WrittenParts) -> Option<bool> {
         match written.writer_count(attempt.calls(), &self.held) {
-            0 => {
-                // The run repeats the stalled attempt's claim, so a log that has been read shows that.
-                let has_log = written.writer_count(written.0.keys().copied(), &self.held) > 0;
-                (self.is_claim && has_log).then_some(false)
-            }
-            // It may only put the job back, and take another.
-            1 => Some(written.writer_count(attempt.calls(), &self.of_other_claims) == 0),
+            0 => self.is_still_claimed(attempt, written).then_some(false),
+            // It may put the job back and take another, or those parts may be its worker's.
+            1 if written.writer_count(attempt.calls(), &self.of_other_claims) > 0 => None,
             _ => Some(true),
         }
+    }
+
+    /// Whether the log has the stalled claim, and nothing has changed that by the end of an attempt. A reaper that does may
+    /// queue the job under another id.
+    fn is_still_claimed(&self, attempt: &Claim, written: &WrittenParts) -> bool {
+        let last = attempt.calls().max().unwrap_or(attempt.call);
+        self.is_claim
+            && written.writer_count(0..self.stalled_step, &self.held) > 0
+            && written.writer_count(self.stalled_step..=last, &self.held) == 0
     }
 }
 

@@ -1,4 +1,4 @@
-//! Tells jobs apart by their requests, if no store logs their claims.
+//! Tells jobs apart by their requests, where the logs of the stores [do not](super::held_items).
 //!
 //! For example, a broker delivers `job=7`. Each fault-free attempt has such words that no other has, and a later attempt is
 //! at the job with which it shares the most of them.

@@ -2,8 +2,8 @@
 //!
 //! A later attempt is the successor if it reaches the stalled step or a later one, and one of these holds:
 //!
-//! * It has the *same work*. It writes a [row or key that the stalled attempt holds](super::held_items). If no log has the
-//!   job, as with a broker, its [requests](super::named_jobs) serve. Of the jobs that a poll has only
+//! * It has the *same work*. It writes a [row or key that the stalled attempt holds](super::held_items). If no log shows
+//!   that, as with a broker, its [requests](super::named_jobs) serve. Of the jobs that a poll has only
 //!   [listed](super::listed), it must have got one that the stalled attempt holds.
 //! * It has the *same lock*, which may guard other work by then. The stalled attempt was granted a request that has since
 //!   been refused to another, and the later attempt is granted that request too.

@@ -82,20 +82,28 @@ impl Trial<'_> {
         }
         for remark in &activity.remarks {
             if let Remark::UnjudgedTakeover { worker, reason } = remark
-                && matches!(
-                    reason,
-                    NotJudged::UnseenWrite | NotJudged::LocalWrite | NotJudged::SharedChange
-                )
+                && let Some(gap) = gap_of_takeover(*reason)
             {
                 let stalled = self.takeover.as_ref().and_then(Takeover::stalled_request);
                 let subject =
                     self.execution.world.secrets().mask(stalled.unwrap_or_default()).into_owned();
-                activity.outcomes.push(Outcome::of_check(
-                    worker,
-                    &subject,
-                    Change::Unchecked(Gap::LateWrite),
-                ));
+                activity.outcomes.push(Outcome::of_check(worker, &subject, Change::Unchecked(gap)));
             }
         }
+    }
+}
+
+/// `None` if the reason shows that there was no stale worker to judge, as when it had no claim or made no further call.
+fn gap_of_takeover(reason: NotJudged) -> Option<Gap> {
+    use NotJudged as Reason;
+    match reason {
+        Reason::UnseenWrite | Reason::LocalWrite | Reason::SharedChange => Some(Gap::LateWrite),
+        Reason::NoSuccessor(_) => Some(Gap::NoSuccessor),
+        Reason::FailedStall
+        | Reason::BlockedServer
+        | Reason::OutOfTime
+        | Reason::UnreadRows
+        | Reason::UnreadState => Some(Gap::FailedTakeover),
+        _ => None,
     }
 }

@@ -5,6 +5,7 @@ mod bookkeeping;
 mod cleanup;
 mod driver;
 mod effects;
+mod ending;
 mod ids;
 mod inputs;
 mod marks;

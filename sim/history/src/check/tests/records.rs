@@ -65,17 +65,6 @@ fn assert_verdicts(cases: &[(&str, &str, usize, &str)]) {
 }
 
 #[test]
-fn a_key_that_expires_fails_only_if_it_has_an_amount_twice() {
-    assert_verdicts(&[
-        ("note=30;usage!=130", "note=30;usage!=160", 2, "fails: same-data"),
-        ("note=30;usage!=130", "note=30;usage!=130", 2, ""),
-        // A rate limit, and a cache that is behind.
-        ("note=30;usage!=1", "note=30;usage!=2", 2, ""),
-        ("note=30;usage!=130", "note=30;usage!=100", 1, ""),
-    ]);
-}
-
-#[test]
 fn a_read_fails_if_it_shows_work_twice_or_not_at_all() {
     let list = r#"GET /a=[{"id":1,"item":"mug"}]"#;
     assert_verdicts(&[

@@ -7,12 +7,11 @@
 //! The rules of rows know more about SQL than a read shows, so a difference that the rows have too is left to them.
 
 mod amounts;
+mod expiring;
 mod notices;
 mod repetition;
 mod weight;
 mod witness;
-
-use std::cell::LazyCell;
 
 use self::amounts::SteadyWrites;
 use self::weight::Scale;
@@ -20,16 +19,14 @@ pub use self::weight::Weight;
 pub(crate) use self::weight::is_bookkeeping;
 pub(crate) use self::witness::may_show_work;
 pub use self::witness::witnesses;
-use super::doubled::is_off_by;
 use super::inputs::ChangedInputs;
 use super::missing::{Experiment, Notice};
 use super::numbers::are_equal;
-use super::rows::amounts::sent as amounts_sent;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::rows::{TableDifference, layout, names_table};
 use crate::state::writes::Writes;
-use crate::state::{self, Difference, FieldDifference, PRESENCE, State, Value};
+use crate::state::{self, Difference, FieldDifference, PRESENCE, Value};
 
 /// A collection that differs from a reference.
 #[derive(Clone, Debug)]
@@ -82,7 +79,7 @@ pub fn differences(run: &History, reference: &History, baseline: &Baseline) -> V
     let drawn = &(&run.sent_words() & &reference.sent_words()) - &baseline.workload.constants;
     let drawn: Vec<f64> = drawn.iter().filter_map(|word| word.parse().ok()).collect();
     let mut all = state::differences([own, usual], &baseline.state, &drawn);
-    all.extend(expiring_amounts([own, usual], run));
+    all.extend(expiring::doubled_amounts([own, usual], run));
     if all.is_empty() {
         return all;
     }
@@ -104,20 +101,6 @@ pub fn differences(run: &History, reference: &History, baseline: &Baseline) -> V
     }
     weight::remove_gaps(&mut all, run);
     all.retain(|difference| !difference.fields.is_empty());
-    all
-}
-
-/// The numbers in keys that expire, if they are off by an amount that a client has sent. Any other difference there is an
-/// [outcome](crate::outcome), because a cache or a rate limit may have it.
-fn expiring_amounts(states: [&State; 2], run: &History) -> Vec<Difference> {
-    let mut all = state::expiring_numbers(states);
-    let sent = LazyCell::new(|| amounts_sent(run));
-    for difference in &mut all {
-        difference.fields.retain(|field| {
-            let is_sent = |amount: f64| sent.contains(&amount.to_string());
-            field.numbers().into_iter().flatten().all(|pair| is_off_by(pair, 1, is_sent))
-        });
-    }
     all
 }
 
@@ -173,8 +156,6 @@ pub fn judge(
         inputs: ChangedInputs::of(run, reference),
     };
     let mut all: Vec<_> = differences.into_iter().map(|one| scale.weigh(one)).collect();
-    // A cache may be behind by the same amount.
-    all.retain(|one| !one.difference.id.expires() || one.breach == StateBreach::Repeated);
     if !circumstances.is_race {
         notices::apply(&mut all, &scale, &steady);
     }
