@@ -23,7 +23,7 @@ from scores import Score, read_records, record, summary, to_json
 RECORDS = HERE / "results.toml"
 RUNS = 60
 RUNS_WITH_RULES = 200
-SHARES = 3
+SHARES = 12
 
 
 def positive(text: str) -> int:
@@ -40,7 +40,7 @@ def argument_parser() -> argparse.ArgumentParser:
     add(
         "--holdover", default=str(ROOT / "target/debug/holdover"), metavar="PATH", help="the binary"
     )
-    add("--share", type=int, metavar="NUMBER", help="one third of the cases; the next has others")
+    add("--share", type=int, metavar="NUMBER", help="a twelfth of the cases; the next has others")
     add("--jobs", "-j", type=positive, default=len(os.sched_getaffinity(0)), help="cases at once")
     add("--with-rules", action="store_true", help="keep the explicit rules, which prove the bugs")
     add("--record", action="store_true", help="accept the results, and write them to results.toml")

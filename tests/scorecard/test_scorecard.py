@@ -26,14 +26,14 @@ def plan(finding: str) -> str:
 
 
 class Selection(unittest.TestCase):
-    def test_three_consecutive_shares_have_each_case_once(self) -> None:
+    def test_twelve_consecutive_shares_have_each_case_once(self) -> None:
         cases = parse((HERE / "cases.toml").read_text())
 
         def names(*flags: str) -> list[str]:
             with redirect_stdout(io.StringIO()):
                 return [case.name for case in select(cases, argument_parser().parse_args(flags))]
 
-        shared = [name for share in "789" for name in names("--share", share)]
+        shared = [name for share in range(7, 19) for name in names("--share", str(share))]
         self.assertCountEqual(shared, names())
 
 

@@ -67,12 +67,14 @@ fn check([bug, twin]: [TempDir; 2], words: &str, name: &str, heading: &str) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_offset_passes_the_held_job_of_another_thread() {
     require_python!();
     check([0, 1].map(|fixed| consumer("threads", fixed)), "with silence", "outage", HELD);
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_offset_passes_the_held_job_of_a_later_task() {
     require_python!();
     check([0, 1].map(|fixed| consumer("tasks", fixed)), "with silence", "outage", HELD);

@@ -163,6 +163,7 @@ fn assert_annotates_the_charge(output: &Output) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_failure_is_the_only_command_and_points_at_its_line() {
     require_python!();
     let runner = Runner::new(APP);

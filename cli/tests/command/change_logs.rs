@@ -32,6 +32,7 @@ fn bank(statement: &str, keys: &str) -> TempDir {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_deposit_through_a_view_or_a_function_is_doubled() {
     if !is_installed(MySql::new().locate()) {
         return;

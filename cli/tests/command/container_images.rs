@@ -198,6 +198,7 @@ fn visit_after(project: &Project, fault: &str, command: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_termination_sends_the_stop_signal() {
     let script = "trap 'echo USR1 >/log; exit' USR1; trap 'echo INT >/log; exit' INT
         while sleep 0.1; do :; done";

@@ -82,6 +82,7 @@ fn the_first_plan_loses_the_write_after_the_effect() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_quick_sweep_tries_one_fault_for_each_outcome_and_starts_the_deeper_ones() {
     require_python!();
     let faults = "'lose-request', 'lose-response', 'http-error-after', 'http-error-before', 'kill'";
@@ -169,6 +170,7 @@ fn every_report_shows_an_unfinished_search() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_strict_sweep_or_merge_passes_only_with_its_chosen_sites_finished() {
     require_python!();
     let folder = shop("after", "'lose-request'", true);

@@ -121,6 +121,7 @@ fn mistakes_in_each_are_named() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn shards_find_the_pause_that_matters() {
     require_python!();
     let project = shop("freeze", "IF_SLOW = 'charge', KEYLESS = 'order'", "['order']");

@@ -43,6 +43,7 @@ fn runs(workload: &str, fault: &str) -> [String; 2] {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_retry_that_is_still_in_progress_after_a_day_never_finishes() {
     require_python!();
     let [bug, fix] = runs("checkout", NO_LIMITS);
@@ -51,6 +52,7 @@ fn a_retry_that_is_still_in_progress_after_a_day_never_finishes() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_work_of_a_retry_that_is_accepted_after_a_day_is_compared() {
     require_python!();
     let [bug, fix] = runs("transfer", NO_LIMITS);

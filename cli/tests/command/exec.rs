@@ -117,6 +117,7 @@ fn the_state_is_that_of_the_moment_and_does_not_move() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_frozen_server_answers_without_reading_earlier_requests() {
     require_python!();
     let office =
@@ -137,6 +138,7 @@ fn a_partition_holds_the_workers_packets_but_not_the_commands() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_dead_host_has_the_files_that_survive() {
     require_python!();
     for (kind, files) in [("kill", "synced unsynced"), ("crash", "synced")] {

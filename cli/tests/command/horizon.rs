@@ -223,6 +223,7 @@ fn a_sweep_says_how_far_it_looked() {
 
 /// The retry is due after 20 minutes, and a run that skips meets it after 33.
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn damage_that_expires_is_confirmed_after_its_cause() {
     require_python!();
     for rule in [NO_BANNER, SAME_BANNER] {
@@ -242,6 +243,7 @@ fn a_late_duplicate_counts_unless_it_is_refunded_within_the_settle_timeout() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_rules_of_mcp_agents_see_a_late_retry() {
     require_python!();
     let found = ["FAILED done-once", "2 times instead of 1", "found by skipping"];
@@ -250,6 +252,7 @@ fn the_rules_of_mcp_agents_see_a_late_retry() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_periodic_request_to_a_stand_in_hides_no_late_retry() {
     require_python!();
     for path in ["/reports", "/charges"] {
@@ -294,6 +297,7 @@ fn a_periodic_request_hides_no_late_retry_with_a_new_nonce() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_events_and_rows_of_a_periodic_job_hide_no_late_retry() {
     require_python!();
     for (rule, damage) in [(UNIQUE_BY_JOB, "job=1 occurred"), (SAME_WITH_REPORTS, "+ charges: 2")] {

@@ -161,6 +161,7 @@ fn a_client_may_prepare_or_read_a_stand_in_that_a_server_uses() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_client_may_enqueue_jobs_or_seed_a_store_but_not_write_to_two() {
     if !is_installed(Redis::new().locate()) {
         return;

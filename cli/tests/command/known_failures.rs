@@ -176,6 +176,7 @@ fn an_open_goal_has_the_site_of_its_missing_work() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_fault_accepts_each_listed_site_and_then_its_own_line() {
     require_python!();
     let folder = with_file(

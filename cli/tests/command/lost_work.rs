@@ -112,6 +112,7 @@ fn a_later_request_may_cancel_work_that_is_still_due() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn same_result_judges_the_requests_that_a_failed_test_has_sent() {
     require_python!();
     // Bash starts faster than Python.

@@ -27,6 +27,7 @@ fn shop(on_error: &str, rest: &str, is_fixed: bool) -> TempDir {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_rules_decide_after_a_test_fails_or_hangs() {
     require_python!();
     for (on_error, restart) in [("exit", "never"), ("hang", "never"), ("exit", "on-failure")] {
@@ -67,6 +68,7 @@ fn a_sweep_with_nothing_else_to_check_does_not_pass() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_sweep_with_nothing_to_check_stops_at_once_and_says_what_to_add() {
     require_python!();
     let folder = shop("exit", "may-fail = true", true);

@@ -133,6 +133,7 @@ fn a_refusal_in_any_language_is_no_pass() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_result_is_lost_rather_than_a_message_before_the_effect() {
     for (flaw, code, part) in
         [("twice", 1, "pay is unsafe to retry"), ("once", 0, "lose-response 1")]
@@ -143,6 +144,7 @@ fn the_result_is_lost_rather_than_a_message_before_the_effect() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_first_runs_kill_the_server_and_cut_its_power_at_a_write() {
     for (storage, code, part) in [("cached", 1, "the write was lost"), ("synced", 0, "kill 1")] {
         let command =
@@ -277,6 +279,7 @@ fn errors_and_printed_systems_have_no_secret() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn masking_changes_no_verdict() {
     let folder = with_server();
     // These values are part of the protocol, of a call's unique string and of a fixed argument.

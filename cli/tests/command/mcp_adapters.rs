@@ -43,6 +43,7 @@ fn assert_run(mode: &str, fault: &str, code: i32, expected: &str) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_tool_is_judged_by_its_writes_to_an_added_stand_in() {
     require_python!();
     let report = output(adapter().path(), &command("--seeds 1 --no-shrink", "plain"), 1);
@@ -74,6 +75,7 @@ fn each_way_to_repeat_or_lose_a_write_is_explained() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_retry_that_rewords_the_calls_string_is_a_repetition() {
     require_python!();
     assert_run("rewords", LOST_RESPONSE, 1, "and then POST /charges currency=eur");
@@ -134,6 +136,7 @@ fn a_write_that_lands_after_a_later_calls_is_found() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_stand_in_learns_the_field_that_an_adapter_misses() {
     require_python!();
     let system = fs::read_to_string(printed("", "curious").path().join("holdover.toml")).unwrap();

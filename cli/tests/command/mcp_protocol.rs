@@ -64,12 +64,14 @@ fn an_effect_can_follow_its_cancellation() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_agent_may_disconnect_without_cancelling() {
     require_python!();
     expect_with("on_timeout = 'disconnect'", "stdio cancel buggy", 0, "Unanswered {");
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_stateless_retry_has_a_new_id() {
     require_python!();
     expect("stateless ids buggy", 1, "done-once");

@@ -43,6 +43,7 @@ fn assert_check(folder: &TempDir, code: i32, parts: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_fence_that_waits_for_the_first_write_breaks_the_model_too() {
     require_python!();
     let folder = observe("highest-seen", &[r#"advance = "on-first-write""#]);
@@ -66,6 +67,7 @@ fn a_wrong_amount_is_a_failure_of_the_code() {
 
 /// The bank waits forever for the request of a crashed worker, while the other worker keeps trying.
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_blocked_server_is_a_failure_of_the_code() {
     require_python!();
     let folder = observe("single-threaded", &[r#"orphans = "asked-again""#]);

@@ -66,6 +66,7 @@ fn after<'a>(report: &'a str, label: &str) -> &'a str {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_run_is_undecided_until_its_outcome_is_accepted() {
     require_python!();
     let folder = shop();
@@ -129,6 +130,7 @@ fn a_sweep_leaves_its_outcomes_for_review_and_passes_after_it() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_saved_plan_that_no_longer_fails_still_has_its_outcome() {
     require_python!();
     let folder = folder();

@@ -160,6 +160,7 @@ fn a_source_that_changes_during_a_sweep_prevents_a_pass() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_server_that_keeps_exiting_at_once_is_named() {
     let system = format!(
         "{PASSING}

@@ -125,6 +125,7 @@ fn an_update_in_redis_is_lost() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn read_back_shows_a_lost_update_in_any_server() {
     require_python!();
     let steps = "add:10 add:20 balance";
@@ -210,6 +211,7 @@ fn a_race_with_no_such_rival_says_so() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_request_that_saves_a_whole_row_loses_a_deposit() {
     if is_installed(Postgres::new().locate()) {
         let parts = [

@@ -38,6 +38,7 @@ fn bank(test: &str, mode: &str, [server_keys, client_keys]: [&str; 2]) -> TempDi
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_retry_shows_a_debit_without_its_credit() {
     require_python!();
     let parts = [
@@ -54,6 +55,7 @@ fn a_retry_shows_a_debit_without_its_credit() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_hold_may_expire_before_the_retry_that_needs_it() {
     require_python!();
     for (bug, code, verdict) in [("", 0, "HOLDS"), ("leaks", 1, "FAILS")] {
@@ -71,6 +73,7 @@ fn a_hold_may_expire_before_the_retry_that_needs_it() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_blocked_retry_heads_its_report_and_its_responses_arrive() {
     require_python!();
     let folder = bank("issue", "", ["", "may-fail = true"]);
@@ -99,6 +102,7 @@ fn a_retry_has_the_secrets_of_its_first_attempt() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn two_failed_requests_are_judged_together() {
     require_python!();
     let outage = "partition bank | outside for 20s before GET /limits";
@@ -119,6 +123,7 @@ fn a_new_state_is_an_outcome_until_it_is_declared() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_clean_up_hides_no_duplicate() {
     require_python!();
     let fault = "lose a response bank -> tests at POST /cards";

@@ -39,6 +39,7 @@ fn shop(mode: &str, keys: &str) -> TempDir {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_retry_doubles_a_row_and_the_report_shows_it_safely() {
     require_python!();
     let folder = shop("", "");
@@ -103,6 +104,7 @@ fn a_bad_setting_says_what_is_accepted() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_order_may_not_say_failed_once_its_charge_has_landed() {
     require_python!();
     let line = "needs-operator = { \"orders.state\" = [\"failed\"] }";
@@ -213,6 +215,7 @@ fn assert_finds_a_doubled_update(
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn postgres_has_its_changed_rows_compared_in_any_database_and_schema() {
     if is_installed(Postgres::new().locate()) {
         let schema = "CREATE DATABASE shop;\n\\c shop\nCREATE SCHEMA club;
@@ -229,6 +232,7 @@ fn postgres_has_its_changed_rows_compared_in_any_database_and_schema() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_large_table_that_a_client_has_prepared_is_compared() {
     if is_installed(Postgres::new().locate()) {
         let update =

@@ -64,6 +64,7 @@ fn report(folder: &TempDir, faults: &[&str], parts: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn node_has_the_line_that_awaits_a_library_and_keeps_its_options_and_digest() {
     if !has("node") {
         return;
@@ -120,6 +121,7 @@ fn code_that_a_loader_has_moved_has_no_line() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_steps_of_lost_work_have_lines() {
     if !has("node") {
         return;
@@ -140,6 +142,7 @@ fn the_steps_of_lost_work_have_lines() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn ruby_has_the_line_that_calls_a_gem_and_keeps_its_options() {
     if !has("ruby") {
         return;

@@ -39,6 +39,7 @@ fn comparable(output: &Output) -> Value {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn merged_shards_equal_the_unsharded_sweep() {
     for (flags, code) in [
         ("--seeds 7..47", 0),
@@ -66,6 +67,7 @@ fn merged_shards_equal_the_unsharded_sweep() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_merge_keeps_the_smallest_plan_of_a_class() {
     let folder = folder();
     let classes = |report: &Value| {
@@ -90,6 +92,7 @@ fn a_merge_keeps_the_smallest_plan_of_a_class() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn required_situations_are_judged_over_the_whole() {
     let folder = folder();
     let shards = three_shards(folder.path(), "sweep --seeds 0..6 --require all");
@@ -106,6 +109,7 @@ fn required_situations_are_judged_over_the_whole() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_unusable_shard_is_named_and_never_passes() {
     let folder = folder();
     let path = folder.path();
@@ -149,6 +153,7 @@ fn an_unusable_shard_is_named_and_never_passes() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_failing_regression_plan_fails_the_merge() {
     let folder = folder();
     run(folder.path(), "sweep --design highest-seen --seeds 60 --no-shrink --save 1", 1);

@@ -175,6 +175,7 @@ fn mariadb_has_its_versioned_tables_and_foreign_keys_read_with_a_password() {
 
 /// Neither byte is UTF-8, so a lossy reader would take both for one replacement character.
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn mariadb_tells_two_binary_values_apart() {
     if is_installed(MySql::new().locate()) {
         let schema = "CREATE TABLE orders (id int PRIMARY KEY, token varbinary(16));

@@ -61,6 +61,7 @@ fn the_settings_add_a_read_or_accept_its_answer() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_values_of_a_file_are_masked_and_escaped() {
     require_python!();
     let folder = wallet("write", "file", ["", ""]);
@@ -160,6 +161,7 @@ fn assert_payment(mode: &str, directory: &str, client_keys: &str, code: i32, par
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_bug_and_its_fix_keep_their_verdicts_under_changes_that_should_not_matter() {
     require_python!();
     for (mode, directory) in

@@ -68,6 +68,7 @@ fn in_turn(fault: &str, turn: usize) -> String {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn redis_refuses_like_a_replica_and_a_loading_server() {
     if is_installed(Redis::new().locate()) {
         let failover = "refuse the writes of a connection app -> db with READONLY after MSET";
@@ -104,6 +105,7 @@ fn postgres_aborts_as_in_the_real_events() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn mariadb_undoes_as_much_as_in_the_real_conflicts() {
     if is_installed(Command::new("mariadbd").arg("--version").output()) {
         let cases = [

@@ -320,6 +320,7 @@ fn a_spent_time_budget_is_a_normal_end() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn shards_of_an_edited_system_do_not_merge() {
     for edited in ["events", "holdover.toml"] {
         let folder = system(&rule("unique = { event = 'paid', by = ['order'] }"), "paid order=1");

@@ -39,6 +39,7 @@ fn shop(mode: &str, lease_s: u32, tables: &str) -> TempDir {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_second_charge_breaks_effect_once() {
     require_python!();
     let report = assert_output(
@@ -71,6 +72,7 @@ fn a_rule_of_events_outlasts_the_skipped_lease() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_command_judges_a_whole_workload_and_is_named_if_that_was_cut() {
     require_python!();
     let tables = format!("{REPEATABLE}\n{AUDIT}");

@@ -77,6 +77,7 @@ fn a_sweep_starts_with_a_takeover_whose_plan_replays() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_receipt_alone_does_not_replace_takeovers() {
     require_python!();
     let sweep = ["sweep", "--seeds", "2", "-j1", "--no-shrink"];
@@ -90,6 +91,7 @@ fn a_receipt_alone_does_not_replace_takeovers() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_guarantee_with_receipts_does_not_replace_takeovers() {
     require_python!();
     let folder = renders("logs-effect gives-up unfenced-finish", "20");
@@ -99,6 +101,7 @@ fn a_guarantee_with_receipts_does_not_replace_takeovers() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_stated_guarantee_limits_the_moments_of_takeovers() {
     require_python!();
     let sweep = ["sweep", "--seeds", "4", "-j1", "--no-shrink", "--fail-fast"];
@@ -117,6 +120,7 @@ fn a_stated_guarantee_limits_the_moments_of_takeovers() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_fenced_worker_is_a_witness_at_both_moments() {
     require_python!();
     let folder = renders("gives-up", "20");
@@ -127,6 +131,7 @@ fn a_fenced_worker_is_a_witness_at_both_moments() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_late_write_to_a_file_is_shown_among_its_versions() {
     require_python!();
     let fault = stall("worker-1 -> web", "finished", "/progress");
@@ -165,6 +170,7 @@ fn a_write_of_another_thread_is_late_unless_the_twin_has_it_too() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_short_timeout_does_not_hide_the_reaction_to_a_rejection() {
     require_python!();
     let fault = stall("worker-1 -> web", "finished", "/progress");
@@ -174,6 +180,7 @@ fn a_short_timeout_does_not_hide_the_reaction_to_a_rejection() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_replaced_worker_must_not_record_its_error() {
     require_python!();
     let sweep = ["sweep", "--seeds", "5", "-j1", "--no-shrink", "--fail-fast"];
@@ -185,6 +192,7 @@ fn a_replaced_worker_must_not_record_its_error() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_release_must_not_free_the_successors_claim() {
     require_python!();
     let fault = stall("worker-1 -> web", "claimed", "/progress");
@@ -195,6 +203,7 @@ fn a_release_must_not_free_the_successors_claim() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_first_finisher_may_win_unless_the_host_is_a_destination() {
     require_python!();
     let fault = stall("worker-1 -> web", "claimed", "/finish");
@@ -207,6 +216,7 @@ fn the_first_finisher_may_win_unless_the_host_is_a_destination() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_destination_must_know_of_the_successor_before_its_first_write() {
     require_python!();
     let fault = stall("worker-1 -> edge", "claimed", "/publish");
@@ -219,6 +229,7 @@ fn a_destination_must_know_of_the_successor_before_its_first_write() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn leases_of_seconds_and_of_an_hour_need_no_setting() {
     require_python!();
     let fault = stall("worker-1 -> web", "finished", "/progress");
@@ -229,6 +240,7 @@ fn leases_of_seconds_and_of_an_hour_need_no_setting() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_thread_is_replaced_by_another_of_its_process() {
     require_python!();
     let fault = stall("worker -> web", "finished", "/progress");
@@ -238,6 +250,7 @@ fn a_thread_is_replaced_by_another_of_its_process() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_deposed_leader_must_not_publish() {
     require_python!();
     let passed = "without a failure: no-stale-effect";
@@ -261,6 +274,7 @@ fn a_deposed_leader_must_not_publish() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_job_that_nobody_takes_over_earns_no_pass() {
     require_python!();
     let fault = stall("worker-1 -> web", "claimed", "/progress");

@@ -45,6 +45,7 @@ fn request_faults_labels_and_source_lines_apply() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn both_versions_plaintext_and_large_bodies_work() {
     require_python!();
     assert_has(

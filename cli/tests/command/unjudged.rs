@@ -67,6 +67,7 @@ fn a_rule_that_compares_with_references_does_not_hold_without_a_fault() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_key_counts_wherever_it_is() {
     require_python!();
     for place in ["query", "form", "nested", "dedup", "client-token"] {

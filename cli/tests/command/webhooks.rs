@@ -119,6 +119,7 @@ fn a_lost_response_makes_the_provider_repeat_its_event() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_copy_of_a_tests_unsigned_webhook_is_the_same_event_or_gets_a_note() {
     require_python!();
     let fault = "duplicate a request test -> web at POST /billing type=started (occurrence 2)";
@@ -133,6 +134,7 @@ fn a_copy_of_a_tests_unsigned_webhook_is_the_same_event_or_gets_a_note() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn events_that_differ_only_in_their_ids_are_told_apart() {
     require_python!();
     let systems = ["twice", ""].map(|bug| billing(bug, "'Webhook-Id', 'equal'", "API"));
@@ -141,6 +143,7 @@ fn events_that_differ_only_in_their_ids_are_told_apart() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn github_neither_repeats_nor_is_blamed_for_a_lost_delivery() {
     require_python!();
     let system = provided("twice", ", style = 'github', secret = 'dummy'");
@@ -182,6 +185,7 @@ fn an_endpoint_that_accepts_nothing_is_reported() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_tests_failed_webhook_is_delivered_again_if_it_is_signed_or_listed() {
     require_python!();
     let fault = "lose a request web -> mail at POST /v1/mails";
@@ -208,6 +212,7 @@ fn a_webhook_is_sent_for_a_test_that_has_given_up() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_tests_webhooks_change_places() {
     require_python!();
     let rest = "API [faults]\nonly = ['race']";

@@ -70,6 +70,7 @@ fn receipts_give_the_same_designs() {
 
 /// docs/evidence/benchmarks.md has these counts.
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn every_changed_setting_fails_or_is_listed() {
     let design = Design::from_toml("design", &fs::read_to_string("design.toml").unwrap()).unwrap();
     let observed = observe(relay(Bug::None, false));
@@ -111,6 +112,7 @@ fn every_changed_setting_fails_or_is_listed() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_difference_names_the_setting_and_both_values() {
     let system = relay(Bug::None, false).conforms_to("deployed.toml");
     let sweep = system.without_core_faults().sweep().runs(2);

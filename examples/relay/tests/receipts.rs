@@ -129,6 +129,7 @@ fn only_a_fault_of_its_host_loses_a_receipt() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_recovered_server_settles_the_receipts_that_it_has_lost() {
     // A commit whose sync has failed can still be in the log.
     for recovers_receipts in [false, true] {

@@ -34,6 +34,7 @@ fn finds_each_bug(write_timeout_s: u64) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn each_bug_fails_within_50_runs() {
     finds_each_bug(2);
 }
@@ -77,11 +78,13 @@ fn is_found_or_not_checked_without_each_receipt(bug: Bug, rule: &str) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn without_one_kind_of_receipt_a_stale_effect_is_found_or_not_checked() {
     is_found_or_not_checked_without_each_receipt(Bug::HighestSeen, "no-stale-effect");
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn without_one_kind_of_receipt_a_shared_id_is_found_or_not_checked() {
     is_found_or_not_checked_without_each_receipt(Bug::TimestampIds, "one-intent-per-operation");
 }
