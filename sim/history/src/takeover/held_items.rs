@@ -33,7 +33,7 @@ enum Effect {
     None,
     /// It has added or removed the part. The next attempt at its job may use another, as in a table of attempts.
     Exchange,
-    /// It has changed an item that remains, so nobody gets its job without a further change of that.
+    /// The item remains with other values, so a successor must change it again.
     Update,
 }
 
