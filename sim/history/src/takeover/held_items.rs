@@ -99,11 +99,11 @@ impl WrittenParts {
         self.by(calls).map(|(part, _)| part.clone()).collect()
     }
 
-    /// The number of calls that have written any of some parts.
-    fn writer_count(&self, calls: impl Iterator<Item = usize>, parts: &BTreeSet<Part>) -> usize {
+    /// Those of some calls that have written any of some parts.
+    fn writers(&self, calls: impl Iterator<Item = usize>, parts: &BTreeSet<Part>) -> Vec<usize> {
         calls
             .filter(|call| self.by([*call].into_iter()).any(|(part, _)| parts.contains(part)))
-            .count()
+            .collect()
     }
 }
 
@@ -145,11 +145,19 @@ impl HeldParts {
 
     /// Whether an attempt is at the stalled job. `None` if the log allows both answers.
     pub(super) fn are_taken_by(&self, attempt: &Claim, written: &WrittenParts) -> Option<bool> {
-        match written.writer_count(attempt.calls(), &self.held) {
-            0 => self.is_still_claimed(attempt, written).then_some(false),
-            // It may put the job back and take another, or those parts may be its worker's.
-            1 if written.writer_count(attempt.calls(), &self.of_other_claims) > 0 => None,
-            _ => Some(true),
+        let own = written.writers(attempt.calls(), &self.held);
+        let others = written.writers(attempt.calls(), &self.of_other_claims);
+        match (&own[..], &others[..]) {
+            ([], _) => self.is_still_claimed(attempt, written).then_some(false),
+            (_, []) => Some(true),
+            // It works on several jobs at once.
+            ([first, .., last], [first_other, ..])
+                if last > first_other && Some(first) <= others.last() =>
+            {
+                Some(true)
+            }
+            // Before or after its own job, it may only put the stalled one back, or clear the keys of its worker.
+            _ => None,
         }
     }
 
@@ -158,8 +166,8 @@ impl HeldParts {
     fn is_still_claimed(&self, attempt: &Claim, written: &WrittenParts) -> bool {
         let last = attempt.calls().max().unwrap_or(attempt.call);
         self.is_claim
-            && written.writer_count(0..self.stalled_step, &self.held) > 0
-            && written.writer_count(self.stalled_step..=last, &self.held) == 0
+            && !written.writers(0..self.stalled_step, &self.held).is_empty()
+            && written.writers(self.stalled_step..=last, &self.held).is_empty()
     }
 }
 

@@ -204,6 +204,44 @@ fn the_log_shows_the_job_of_an_attempt_whose_messages_do_not() {
     }
 }
 
+#[test]
+fn an_attempt_that_puts_the_stalled_job_back_after_its_own_is_no_successor() {
+    const RELEASE: &str = "UPDATE jobs SET worker = NULL";
+    let mut usual = usual(2, &[]);
+    log_changes(&mut usual, &[1, 1, 2, 2]);
+    let mut stalled = run(&[], |script| {
+        claim(script, "a", 1, 1);
+        idle(script, &["b"]);
+        claim(script, "b", 2, 1);
+        finish(script, "b", 2, 1);
+        for _ in 0..2 {
+            script.sql("b", RELEASE, 1);
+        }
+        idle(script, &["b"]);
+    });
+    log_changes(&mut stalled, &[1, 2, 2, 1, 1]);
+    assert!(successor(&usual, &stalled).is_none());
+}
+
+#[test]
+fn the_log_shows_the_claim_of_a_worker_that_never_polls() {
+    let notified = |rows: &[u8]| {
+        let mut usual = run(&[], |script| {
+            for (worker, job) in [("a", 1), ("b", 2)] {
+                claim(script, worker, job, 1);
+                finish(script, worker, job, 1);
+                script.sql(worker, CLAIM, 0);
+            }
+            script.wait(60);
+        });
+        log_changes(&mut usual, rows);
+        Jobs::of(&usual).stalls()
+    };
+    assert_eq!(notified(&[1, 1, 2, 2]), [[Stall { claim: 0, step: 1 }]]);
+    // No row is changed again, so none was held.
+    assert!(notified(&[1, 3, 2, 4]).is_empty());
+}
+
 /// A poll that lists jobs, each with the answer to the request for it. An empty answer refuses the job.
 type Listing<'a> = &'a [(u8, &'a str)];
 

@@ -171,7 +171,7 @@ impl Habits {
         self.elections.contains(&Target::of(call))
     }
 
-    fn set(&mut self, call: &Operation, habit: Habit) {
+    pub(super) fn set(&mut self, call: &Operation, habit: Habit) {
         self.all.entry(Target::of(call)).or_default().insert(Arc::clone(&call.host.role), habit);
     }
 

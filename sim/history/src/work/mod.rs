@@ -15,6 +15,7 @@ pub(crate) mod habits;
 pub(crate) mod handlers;
 mod ids;
 mod jobs;
+pub(crate) mod logged_claims;
 pub(crate) mod marks;
 pub(crate) mod messages;
 pub(crate) mod model;
