@@ -376,15 +376,6 @@ impl History {
         requests.find(|request| request.end_ns() >= at_ns).is_some_and(|next| next.at_ns > at_ns)
     }
 
-    /// Whether a later request could cancel the work that is done at a time.
-    pub(crate) fn is_cancellable(&self, at_ns: u64) -> bool {
-        let requests = self.requests.iter().map(|request| &self.operations[request.call]);
-        let (earlier, later): (Vec<_>, Vec<_>) = requests.partition(|call| call.at_ns <= at_ns);
-        let is_sibling =
-            |call: &Operation| earlier.last().is_some_and(|cause| call.is_sibling_of(cause));
-        self.is_overtakable(at_ns) && !later.into_iter().all(is_sibling)
-    }
-
     /// The indices of the calls of each [transaction](transactions).
     pub(crate) fn transactions(&self) -> Vec<Vec<usize>> {
         transactions_of(&self.operations)

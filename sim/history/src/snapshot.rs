@@ -3,7 +3,7 @@
 //! A *collection* is a table, or the keys, files, objects or reads whose names differ only in ids. Each of its *items*
 //! has fields, and each field any number of values. `NULL` and an empty text are no values.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::changes::{ItemId, StoreChange, Version};
@@ -76,8 +76,8 @@ pub(crate) struct Items {
     pub(crate) omission: Option<Omission>,
     /// The time that each key with an expiry had left.
     pub(crate) ttls_ns: BTreeMap<Arc<str>, u64>,
-    /// The keys, files and answers with a state that the user has declared.
-    pub(crate) declared: BTreeSet<String>,
+    /// For each key, file or answer, the path of each value that the user has declared as a state.
+    pub(crate) declared: BTreeMap<String, Vec<String>>,
     /// The number of slashes at the start of a file's path that only say where the project is.
     pub(crate) project_depth: usize,
 }
@@ -149,9 +149,7 @@ impl Snapshot {
 
     /// A row with its key.
     pub(crate) fn item_of(&self, table: &Table, row: &Row) -> (String, Item) {
-        let has_key = table.columns.iter().any(|column| column.is_key);
         let mut item = self.new_item();
-        let mut key = Vec::new();
         for (column, text) in table.columns.iter().zip(row) {
             let Some(text) = text else { continue };
             let mut leaves = Vec::new();
@@ -163,11 +161,8 @@ impl Snapshot {
                 }
                 item.entry(leaf.path).or_default().push(value);
             }
-            if column.is_key || !has_key {
-                key.push(text.as_str());
-            }
         }
-        (key.join(", "), item)
+        (row_key(table, row), item)
     }
 
     /// A key, a file or an object.
@@ -220,7 +215,11 @@ impl Snapshot {
                     items.omission = items.omission.or(records.omission);
                     items.project_depth = id.project_depth();
                     if value.is_declared {
-                        items.declared.insert(value.record.to_string());
+                        items
+                            .declared
+                            .entry(value.record.to_string())
+                            .or_default()
+                            .push(field.clone());
                     }
                     if let Some(ttl_ns) = records.ttls_ns.get(&value.record) {
                         items.ttls_ns.insert(Arc::clone(&value.record), *ttl_ns);
@@ -245,6 +244,13 @@ impl Snapshot {
             };
         }
     }
+}
+
+/// The values of a row's primary key, or else all of its values.
+pub(crate) fn row_key(table: &Table, row: &Row) -> String {
+    let has_key = table.columns.iter().any(|column| column.is_key);
+    let cells = table.columns.iter().zip(row).filter(|(column, _)| column.is_key || !has_key);
+    cells.filter_map(|(_, text)| text.as_deref()).collect::<Vec<_>>().join(", ")
 }
 
 pub(crate) fn table_of<'a>(change: &StoreChange, run: &'a History) -> Option<&'a Table> {

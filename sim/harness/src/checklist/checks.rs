@@ -2,6 +2,7 @@
 
 use holdover_history::check::{DefaultRule, NotJudged, Remark};
 use holdover_history::outcome::Difference;
+use holdover_history::rules::Doubt;
 
 use crate::check::wording::Doubted;
 use crate::run::Activity;
@@ -19,10 +20,12 @@ pub(super) struct Checks {
 
 impl Checks {
     pub(super) fn of(activity: &Activity) -> Self {
+        // A row asks about ownership and ids, which a failure on record does not affect.
+        let is_open = |one: &Doubted| !matches!(one.doubt, Doubt::Recorded | Doubt::OtherResponse);
         Self {
             remarks: activity.remarks.clone(),
             facts: activity.stand_ins.clone(),
-            doubts: activity.doubts.clone(),
+            doubts: activity.doubts.iter().filter(|one| is_open(one)).cloned().collect(),
             is_compared: activity.judged_runs.get(DefaultRule::SameData.name()) == Some(&1),
             has_judged_takeover: activity.judged_runs.get(DefaultRule::NoStaleEffect.name())
                 == Some(&1),
@@ -53,7 +56,7 @@ impl Checks {
         })
     }
 
-    /// A sentence about a difference that only a guess would excuse.
+    /// A sentence about a difference without direct evidence.
     pub(super) fn doubt(&self) -> Option<String> {
         let Doubted { rule, outcome, .. } = self.doubts.first()?;
         let Difference { host, data, .. } = outcome.differences.first()?;

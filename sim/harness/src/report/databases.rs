@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use holdover_history::rows::ROWS_MAX;
-use holdover_history::rules::rows::given_up::ANY_VALUE;
 use holdover_history::state::Source;
 use serde::Serialize;
 
@@ -67,9 +66,6 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
             let runs = if *is_always { "" } else { "some runs " };
             format!("{level}: {runs}{}", skipped(&records::reason(*omission)))
         }
-        Fact::ExcusedRecords => format!(
-            "note: after some faults, {tables} on {host} differed by work whose failure is recorded, or by what an attempt had left"
-        ),
         Fact::UnreadRecords { source, reason } => {
             format!("warning: the {} of {host} were not read: {reason}", records::plural(*source))
         }
@@ -128,19 +124,6 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         Fact::UnreadAfterFaults { reason } => {
             format!("warning: in some runs, no rows were compared, because of {host}: {reason}")
         }
-        Fact::RecordedRow => format!(
-            "note: after some faults, {tables} on {host} had rows that record a failure, or that a failed \
-             attempt had left"
-        ),
-        Fact::FailedState { state } => {
-            let value = if state == ANY_VALUE { "set".into() } else { format!("`{state}`") };
-            format!(
-                "note: after some faults, {tables} on {host} was {value}, which counts as the record of a failure"
-            )
-        }
-        Fact::ReorderedRow => format!(
-            "note: after some faults, {tables} on {host} differed only because webhooks came in another right order"
-        ),
         Fact::UnjudgedRetry { reason } => {
             format!(
                 "note: in some runs, the retry of {tables} to {host} was not judged, because {reason}"
@@ -153,16 +136,6 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         }
         Fact::UnjudgedCleanup => format!(
             "warning: in some runs, the rows were not compared before {tables} of {host}, which may have removed a difference"
-        ),
-        Fact::WaitingRow => {
-            format!("note: after some faults, a row of {tables} on {host} waited for a person")
-        }
-        Fact::RowAfterOtherResponse { request } => format!(
-            "note: after some faults, {tables} on {host} differed. The unusual response to `{request}` counts as the \
-             report of a failure"
-        ),
-        Fact::OvertakenRow { request } => format!(
-            "note: after some faults, the work on {tables} never finished, because the later `{request}` came first"
         ),
         Fact::SecondRequest => {
             let remedy = interface.name_of(Setting::DeclareWebhook);
@@ -212,10 +185,6 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         | Fact::FailedGuess { .. }
         | Fact::MisleadingGuess { .. }
         | Fact::UnreadWrite
-        | Fact::RecordedFailure { .. }
-        | Fact::RecordedState
-        | Fact::OtherResponse { .. }
-        | Fact::Overtaken { .. }
         | Fact::UnhandledWebhook { .. }
         | Fact::Fallback
         | Fact::Notice(_)

@@ -42,11 +42,7 @@ pub(super) fn lines(results: &Results, detail: Detail) -> Vec<String> {
     let mut lines: Vec<_> =
         hosts.iter().filter_map(|host| roles(facts, host, detail, interface)).collect();
     let mut distinct: Vec<_> = facts.iter().collect();
-    distinct.dedup_by_key(|(host, operation, fact)| {
-        let record =
-            if let Fact::RecordedFailure { record, .. } = fact { Some(record) } else { None };
-        (host, operation, discriminant(fact), record)
-    });
+    distinct.dedup_by_key(|(host, operation, fact)| (host, operation, discriminant(fact)));
     distinct.retain(|(host, route, fact)| {
         *fact != Fact::Route
             || results.decides_coverage()
@@ -156,20 +152,13 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::UnreadAfterFaults { .. }
         | Fact::ComparedRecords(_)
         | Fact::OmittedRecords { .. }
-        | Fact::ExcusedRecords
         | Fact::UnreadRecords { .. }
         | Fact::UnjudgedState { .. }
         | Fact::NoUsualState
         | Fact::UnknownKey
-        | Fact::RecordedRow
-        | Fact::FailedState { .. }
-        | Fact::ReorderedRow
         | Fact::UnjudgedRetry { .. }
         | Fact::RetryFails { .. }
         | Fact::UnjudgedCleanup
-        | Fact::WaitingRow
-        | Fact::OvertakenRow { .. }
-        | Fact::RowAfterOtherResponse { .. }
         | Fact::SecondRequest
         | Fact::VaryingColumn
         | Fact::MovableColumn
@@ -183,22 +172,6 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::UnreadStore => {
             return None;
         }
-        Fact::RecordedFailure { record, faults } => format!(
-            "note: {request} never took effect in some runs, as when {}. work-finishes takes {record} for the \
-             record of that failure",
-            faults.join(", and ")
-        ),
-        Fact::RecordedState => format!(
-            "note: after some faults, {request} left a state that no fault-free run has. same-data takes that for \
-             the record of a failure"
-        ),
-        Fact::OtherResponse { request: own } => format!(
-            "note: after some faults, {request} never took effect. work-finishes takes the unusual response to \
-             `{own}` for the report of that failure"
-        ),
-        Fact::Overtaken { request: later } => format!(
-            "note: after some faults, {request} never took effect, because the later `{later}` came first"
-        ),
         Fact::UnhandledWebhook { outcome } => format!(
             "warning: without faults, the webhook `{}` of {host} got {outcome}, so no rule saw its work. Check the \
              endpoint's URL and secret, or leave the event out of its subscriptions",

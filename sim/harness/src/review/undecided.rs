@@ -13,12 +13,14 @@ pub(super) fn doubt(doubt: Doubt) -> &'static str {
         Doubt::Notice => "right only if it may accompany the other effect",
         Doubt::Bookkeeping | Doubt::Rows => "right only if it may differ after a fault",
         Doubt::Race | Doubt::RaceResult => "right only if it may end like this after a race",
-        Doubt::FailedState => "right only if its state says that the work has failed for good",
-        Doubt::Waiting => "right only if a person finds out that the effect has landed",
+        Doubt::Recorded => "right only if a failed attempt may leave it like this",
         Doubt::Uncompensated => "right only if the effect may stay without the rest of its work",
-        Doubt::LateWork => "missing before the clean-up, which is right only if it follows later",
-        Doubt::Conflict => "unfinished, while a retry gets a conflict",
-        Doubt::Owner => "missing, which is right only if it belongs to the work that has failed",
+        Doubt::Missing => {
+            "missing, which is right only if its work has failed, is cancelled or follows later"
+        }
+        Doubt::OtherResponse => {
+            "not done, which is right only if the unusual response reports that"
+        }
         Doubt::OtherCall => "right only if another call may change how often it is sent",
         Doubt::Substitute => "missing, which is right only if another request takes its place",
         Doubt::LateWrite => "right only if a replaced worker may change it",
@@ -31,7 +33,6 @@ pub(super) fn doubt(doubt: Doubt) -> &'static str {
         Doubt::LastingRefusal => "its retry still gets a conflict after a day",
         Doubt::EachHost => "right only if each of these hosts is meant to send it",
         Doubt::Unrecorded | Doubt::Lagging => "lags behind an effect that has landed",
-        Doubt::UnreadStore => "missing, which is right only if unread data records the failure",
     }
 }
 

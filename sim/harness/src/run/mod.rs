@@ -268,10 +268,12 @@ fn execute(
     }
     let mut activity = trial.take_activity();
     activity.relies_on_rules = relies_on_rules;
+    let mut is_compared = false;
     if needs_verdict {
         activity.witnesses = trial.witnesses();
         let ending = own_panic::catch(|| {
             let settled = trial.settled(&run);
+            is_compared = settled.is_some();
             activity.reach = horizon::look_ahead(&mut trial, &mut run);
             if let Some(settled) = settled
                 && run.finding.is_none()
@@ -288,7 +290,7 @@ fn execute(
     let results = own_panic::catch(|| {
         trial.add_results(&run, &mut activity);
         if run.finding.is_none() {
-            trial.add_undecided_checks(&mut activity);
+            trial.add_undecided_checks(&mut activity, is_compared);
         }
         Ok(())
     });

@@ -63,22 +63,6 @@ pub(crate) enum Fact {
         status: u16,
         body: String,
     },
-    /// The write never landed, and this one has recorded the failure.
-    RecordedFailure {
-        record: String,
-        /// The faults of the run, in the past tense.
-        faults: Vec<String>,
-    },
-    /// The write has left a state that no fault-free run has, such as `failed`.
-    RecordedState,
-    /// The write never landed, and this request of a client had another response than without faults.
-    OtherResponse {
-        request: String,
-    },
-    /// The write never landed, because this later request of a client came first.
-    Overtaken {
-        request: String,
-    },
     /// Without faults, the endpoint does not accept this type of event.
     UnhandledWebhook {
         outcome: String,
@@ -102,14 +86,6 @@ pub(crate) enum Fact {
     /// Time alone changes it.
     DriftingTable,
     LargeTable,
-    /// A row of it records a failure, or is left from a failed attempt.
-    RecordedRow,
-    /// This column of a row has a declared or assumed state of failure.
-    FailedState {
-        state: String,
-    },
-    /// Its rows differ only because events have come in another right order.
-    ReorderedRow,
     /// The retry of this request to a server could not be compared with a reference.
     UnjudgedRetry {
         reason: String,
@@ -120,16 +96,6 @@ pub(crate) enum Fact {
     },
     /// The rows before this clean-up of a client could not be compared.
     UnjudgedCleanup,
-    /// A row of it waits for a person.
-    WaitingRow,
-    /// Its work never finished, because this later request of a client came first.
-    OvertakenRow {
-        request: String,
-    },
-    /// It differed after this request had succeeded with an unusual response.
-    RowAfterOtherResponse {
-        request: String,
-    },
     /// A setting names this table or column, which does not exist.
     UnknownColumn,
     /// The rows of a database server could not be read.
@@ -172,8 +138,6 @@ pub(crate) enum Fact {
         omission: Omission,
         is_always: bool,
     },
-    /// They differ only by the work of a recorded failure, or by what an attempt has left.
-    ExcusedRecords,
     UnreadRecords {
         source: Source,
         reason: String,

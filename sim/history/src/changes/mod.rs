@@ -45,6 +45,7 @@ pub use keys::KeyChanges;
 pub(crate) use received::{Received, WRITE_BEHIND_NS};
 pub use record_versions::RecordVersions;
 pub use row_versions::RowVersions;
+pub(crate) use row_versions::key_of;
 pub use stream::{Commit, CommitTime, Edit, Stream};
 
 /// The story of an item that ends wrong.

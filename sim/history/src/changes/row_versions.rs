@@ -80,7 +80,8 @@ impl RowVersions {
     }
 }
 
-fn key_of(fields: &Fields) -> Values {
+/// The primary key of a row.
+pub(crate) fn key_of(fields: &Fields) -> Values {
     let keys = fields.iter().filter(|(column, _)| column.is_key);
     keys.map(|(column, value)| (column.name.clone(), value.clone())).collect()
 }

@@ -1,7 +1,8 @@
 //! A difference between a run and its references, as data. The harness puts it into words.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
+use super::look::{Place, Settings};
 use super::rule::RuleId;
 use crate::cause::redelivery_behind;
 use crate::changes::{RecordVersions, RowVersions, Versions};
@@ -11,7 +12,6 @@ use crate::operation::Operation;
 use crate::outside::OutsideWrite;
 use crate::rows::TableDifference;
 use crate::rules::ids::IdViolation;
-use crate::rules::missing::Notice;
 use crate::rules::races::RaceViolation;
 use crate::rules::retries::FirstAttempt;
 use crate::rules::rows::{RowBreach, RowViolation};
@@ -20,16 +20,11 @@ use crate::rules::stoppage::Stop;
 use crate::rules::{Breach, Doubt};
 use crate::takeover::StaleEffect;
 
-/// They need the model of work, which is costly, and only an excused anomaly is asked for them.
-type LazyNotices = LazyLock<Vec<Notice>, Box<dyn FnOnce() -> Vec<Notice> + Send>>;
-
-/// A difference that breaks a rule, unless it has an excuse.
+/// A difference that breaks a rule, unless it is in doubt.
 pub struct Anomaly {
     pub rule: RuleId,
     pub evidence: Evidence,
-    pub excuse: Option<Excuse>,
-    /// The works that its excuse covers in later checks. `None` if it is about one work that is not known.
-    pub(super) notices: Option<Box<LazyNotices>>,
+    pub doubt: Option<Doubt>,
     /// Whether waiting could remove it, as a refund removes a second charge.
     pub may_be_mended: bool,
     /// The retry after which it shows, if it follows one.
@@ -51,20 +46,9 @@ pub struct Retried {
 }
 
 impl Anomaly {
-    pub(super) fn new(rule: impl Into<RuleId>, evidence: Evidence, excuse: Option<Excuse>) -> Self {
-        Self {
-            rule: rule.into(),
-            evidence,
-            excuse,
-            notices: None,
-            may_be_mended: true,
-            retry: None,
-            cleanup: None,
-        }
-    }
-
-    pub(super) fn with_notices(self, find: impl FnOnce() -> Vec<Notice> + Send + 'static) -> Self {
-        Self { notices: Some(Box::new(LazyLock::new(Box::new(find)))), ..self }
+    pub(super) fn new(rule: impl Into<RuleId>, evidence: Evidence, doubt: Option<Doubt>) -> Self {
+        let may_be_mended = !matches!(doubt, Some(Doubt::Recorded | Doubt::OtherResponse));
+        Self { rule: rule.into(), evidence, doubt, may_be_mended, retry: None, cleanup: None }
     }
 
     /// The indices of the run's operations that have made the wrong writes, as far as they are known.
@@ -101,46 +85,47 @@ impl Anomaly {
         if is_repetition { redelivery_behind(run, &self.writes_in(run)) } else { None }
     }
 
-    /// Whether the [comparison of outcomes](crate::outcome) sees what it is about. That knows no ids or jobs, and neither
-    /// counts the requests that are taken to be repeatable, nor sees what a clean-up hides.
-    pub fn is_in_compared_data(&self) -> bool {
-        let is_uncounted =
-            matches!(self.excuse, Some(Excuse::Guess(Doubt::Update | Doubt::NoEffect)));
-        let is_other = matches!(self.evidence, Evidence::Ids(_) | Evidence::InspectedWrite { .. });
-        !is_uncounted && !is_other && self.cleanup.is_none()
+    /// How much of it the [comparison of outcomes](crate::outcome) sees.
+    pub fn visibility(&self, settings: &dyn Settings) -> Visibility {
+        let place = match &self.evidence {
+            _ if self.cleanup.is_some() => return Visibility::None,
+            Evidence::Ids(_) | Evidence::InspectedWrite { .. } => return Visibility::None,
+            Evidence::Write(write) | Evidence::Missing { write, .. } => {
+                Some(Place::StandIn(&write.host))
+            }
+            Evidence::Rows { violation, .. } => {
+                Some(Place::Table(&violation.table.role, &violation.table.path))
+            }
+            Evidence::State { violation, .. } => {
+                Some(Place::Records(&violation.difference.id.role))
+            }
+            _ => None,
+        };
+        match self.doubt {
+            Some(Doubt::Update | Doubt::NoEffect) => Visibility::None,
+            Some(Doubt::Recorded | Doubt::Missing | Doubt::Lagging)
+                if place.is_some_and(|place| settings.compares(place)) =>
+            {
+                Visibility::Whole
+            }
+            _ => Visibility::Partial,
+        }
     }
 
-    /// Whether nothing but a guess excuses it.
-    pub(super) fn is_suspect(&self) -> bool {
-        matches!(self.excuse, None | Some(Excuse::Guess(_)))
+    /// Whether it may still fail the run, or go away.
+    pub(super) fn is_open(&self) -> bool {
+        self.doubt.is_none() || self.may_be_mended
     }
 }
 
-/// The reason why an anomaly may be right. A guess leads to an outcome, and any other excuse to a note.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Excuse {
-    /// The user has declared that such a row waits for a person, or it records a failure.
-    Declared,
-    /// A write to a server, or to a file of `host`, has recorded the failure.
-    RecordedFailure {
-        label: String,
-        host: Arc<str>,
-        is_in_file: bool,
-    },
-    /// The object or row has a state that no reference has, such as `failed`.
-    RecordedState,
-    /// A column of the row has a declared or assumed state of failure.
-    FailedState {
-        column: String,
-        state: String,
-    },
-    /// Events have come in another order that is right too.
-    OtherOrder,
-    /// The client's request with this label had another response than without faults.
-    OtherResponse(String),
-    /// The later request with this label has cancelled the work.
-    Cancelled(String),
-    Guess(Doubt),
+/// How much of an anomaly the comparison of outcomes sees.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Visibility {
+    Whole,
+    /// The run may have it without any difference, as with a wrong date, or an effect whose row has a declared state.
+    Partial,
+    /// That comparison knows no ids or jobs. It neither counts repeatable requests, nor sees what a clean-up hides.
+    None,
 }
 
 /// What differs.
@@ -247,6 +232,4 @@ pub enum Compared {
     WithLateRequests,
     /// They are carried out, and then sent again.
     WithRetries,
-    /// It lacks the requests whose work has recorded its failure.
-    WithoutFailedWork,
 }

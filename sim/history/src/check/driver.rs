@@ -1,31 +1,22 @@
-//! The one place in which an anomaly becomes a failure, a doubt or a note.
+//! The one place in which an anomaly becomes a failure or a doubt.
 //!
 //! An anomaly must outlast the waits of its stage, and also show against the run's own seed. The first of these
 //! then applies:
 //!
-//! 1. Its check has given an excuse other than a guess: a note.
-//! 2. It is a known failure: the run continues.
-//! 3. Its check finds a [costly excuse](Check::excuse): a note, or a doubt if that is a guess.
-//! 4. A guess excuses it: a doubt, which the user must review as an [outcome](crate::outcome).
-//! 5. Otherwise the run fails.
+//! 1. It is a known failure: the run continues.
+//! 2. It has a doubt, or a [further run](Check::cross_check) raises one: the user reviews an [outcome](crate::outcome).
+//! 3. Otherwise the run fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::anomaly::{Anomaly, Evidence, Excuse};
+use super::anomaly::{Anomaly, Evidence};
 use super::look::{Check, LONG_WAIT, Look, Moment, Run, SHORT_WAIT};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
 use super::rule::{DefaultRule, RuleId};
 use super::table::{self, IfHalted, Setup, Stage};
 use super::takeover::Takeover;
-use crate::rules::missing::Notice;
 use crate::rules::{Doubt, keys};
-
-/// An anomaly that has not failed its run. It is a doubt if its excuse is a guess, and otherwise a note.
-pub struct Excused {
-    pub anomaly: Anomaly,
-    pub excuse: Excuse,
-}
 
 /// The checks of one run, and what they have found.
 pub struct Driver {
@@ -43,7 +34,9 @@ struct Ledger {
     check: Box<dyn Check>,
     /// The results of the latest look. Later work may undo them.
     rules: BTreeMap<RuleId, Result<(), NotJudged>>,
-    excused: Vec<Excused>,
+    doubts: Vec<Anomaly>,
+    waiting_tables: BTreeSet<String>,
+    has_given_up: bool,
     lacks_write: bool,
     is_settled: bool,
     is_refused: bool,
@@ -146,26 +139,18 @@ impl Driver {
     fn look<'a>(&self, index: usize, run: &'a dyn Run, moment: Moment) -> Look<'a> {
         let others = self.ledgers.iter().filter(|other| other.stage != self.ledgers[index].stage);
         let mut look = Look::at(run, moment, self.has_finished_jobs);
-        for Excused { anomaly, excuse } in others.flat_map(|other| &other.excused) {
-            // It says nothing about any request's work.
-            if *excuse == Excuse::Guess(Doubt::StartUp) {
-                continue;
-            }
-            let notices = anomaly.notices.as_ref().map(|notices| notices.to_vec());
-            for notice in notices.unwrap_or_else(|| vec![Notice::default()]) {
-                if !look.notices.contains(&notice) {
-                    look.notices.push(notice);
-                }
-            }
-            look.has_doubt |= matches!(excuse, Excuse::Guess(_));
+        // A doubt about an inspection, an id or a start-up explains no wrong data.
+        for other in others.filter(|other| !matches!(other.stage, Stage::Inspection | Stage::Ids)) {
+            look.has_doubt |= other.doubts.iter().any(|one| one.doubt != Some(Doubt::StartUp));
+            look.has_given_up |= other.has_given_up;
         }
         look
     }
 
-    /// Whether the checks of a stage could judge the run, and have excused nothing.
+    /// Whether the checks of a stage could judge the run, and have no doubt.
     pub fn has_cleared(&self, stage: Stage) -> bool {
         let mut own = self.ledgers.iter().filter(|ledger| ledger.stage == stage);
-        self.has_judged(stage) && own.all(|ledger| ledger.excused.is_empty())
+        self.has_judged(stage) && own.all(|ledger| ledger.doubts.is_empty())
     }
 
     pub fn has_judged(&self, stage: Stage) -> bool {
@@ -186,8 +171,7 @@ impl Driver {
             let look = self.look(index, run, moment);
             let ledger = &mut self.ledgers[index];
             let outcome = ledger.judge(&look)?;
-            let is_open = |anomaly: &Anomaly| anomaly.is_suspect() && anomaly.may_be_mended;
-            if may_wait && outcome.anomalies.iter().any(is_open) {
+            if may_wait && outcome.anomalies.iter().any(|anomaly| anomaly.may_be_mended) {
                 return Ok(Some((index, Unsettled::Open(look, outcome))));
             }
             if let Some(failure) = ledger.decide(look, outcome)?.into_iter().next() {
@@ -201,7 +185,7 @@ impl Driver {
     fn withdraw_settled_doubts(&mut self) {
         if self.ledgers.iter().any(|ledger| ledger.is_settled) {
             for ledger in self.ledgers.iter_mut().filter(|ledger| ledger.stage == Stage::Work) {
-                ledger.excused.retain(|excused| excused.excuse != Excuse::Guess(Doubt::Lagging));
+                ledger.doubts.retain(|anomaly| anomaly.doubt != Some(Doubt::Lagging));
             }
         }
     }
@@ -257,7 +241,7 @@ impl Driver {
         })
     }
 
-    /// The failure of work that was excused, and is still unfinished after skipped time. A write that looked like the
+    /// The failure of work that was in doubt, and is still unfinished after skipped time. A write that looked like the
     /// record of a failure may only have postponed the work, and a job may have given up a row that waited for a person.
     pub fn postponed_failure(&mut self, run: &dyn Run) -> Option<Anomaly> {
         let lacking = self.ledgers.iter().position(|ledger| ledger.lacks_write);
@@ -268,16 +252,12 @@ impl Driver {
     /// The row that waited for a person after its effect had landed, and that no longer does. Any other change of it is
     /// left to the outcomes, because rows may have expired by now.
     fn abandoned_row(&mut self, run: &dyn Run) -> Option<Anomaly> {
-        let waiting_tables = |ledger: &Ledger| -> BTreeSet<String> {
-            let declared = ledger.excused.iter().filter(|one| one.excuse == Excuse::Declared);
-            declared.filter_map(|one| one.anomaly.evidence.table().map(Into::into)).collect()
-        };
-        let index = self.ledgers.iter().position(|ledger| !waiting_tables(ledger).is_empty())?;
-        let tables = waiting_tables(&self.ledgers[index]);
+        let index = self.ledgers.iter().position(|ledger| !ledger.waiting_tables.is_empty())?;
         let look = self.look(index, run, Moment::Recovery);
         let outcome = self.ledgers[index].check.judge(&look, run).ok()?;
+        let tables = &self.ledgers[index].waiting_tables;
         outcome.anomalies.into_iter().find(|anomaly| {
-            anomaly.excuse.is_none()
+            anomaly.doubt.is_none()
                 && lags_behind_effect(anomaly)
                 && anomaly.evidence.table().is_some_and(|table| tables.contains(table))
                 && !run.is_known(anomaly)
@@ -309,7 +289,7 @@ impl Driver {
                 continue;
             }
             let failures = self.failures(index, run, Moment::Recovery).ok()?;
-            self.ledgers[index].excused.retain(|excused| is_lost_work(&excused.anomaly));
+            self.ledgers[index].doubts.retain(is_lost_work);
             if let Some(failure) = failures.into_iter().find(is_lost_work) {
                 self.failed = Some(index);
                 return Some(failure);
@@ -318,30 +298,9 @@ impl Driver {
         None
     }
 
-    /// Withdraws the doubts about rows whose work has finished in skipped time, as after a long backoff.
-    pub fn review_doubts(&mut self, run: &dyn Run) {
-        let may_finish = |excused: &Excused| {
-            excused.excuse == Excuse::Guess(Doubt::FailedState) && excused.anomaly.cleanup.is_none()
-        };
-        for ledger in &mut self.ledgers {
-            if !ledger.excused.iter().any(may_finish) {
-                continue;
-            }
-            let look = Look::at(run, Moment::Recovery, self.has_finished_jobs);
-            let Ok(outcome) = ledger.check.judge(&look, run) else { return };
-            if outcome.is_unsure || outcome.rules.iter().any(|(_, result)| result.is_err()) {
-                continue;
-            }
-            let is_open = |excused: &Excused| {
-                let mut suspects = outcome.anomalies.iter().filter(|anomaly| anomaly.is_suspect());
-                suspects.any(|anomaly| anomaly.evidence.table() == excused.anomaly.evidence.table())
-            };
-            ledger.excused.retain(|excused| !may_finish(excused) || is_open(excused));
-        }
-    }
-
-    pub fn excused(&self) -> impl Iterator<Item = &Excused> {
-        self.ledgers.iter().flat_map(|ledger| &ledger.excused)
+    /// The anomalies that have not failed the run.
+    pub fn doubts(&self) -> impl Iterator<Item = &Anomaly> {
+        self.ledgers.iter().flat_map(|ledger| &ledger.doubts)
     }
 
     /// Whether a refused retry has been sent again after the skipped time, so that the state has changed since the checks.
@@ -380,7 +339,9 @@ impl Ledger {
             stage,
             check,
             rules: BTreeMap::new(),
-            excused: Vec::new(),
+            doubts: Vec::new(),
+            waiting_tables: BTreeSet::new(),
+            has_given_up: false,
             lacks_write: false,
             is_settled: false,
             is_refused: false,
@@ -397,7 +358,9 @@ impl Ledger {
         if !matches!(look.moment, Moment::Late { .. }) {
             self.has_looked = true;
             self.rules.clear();
-            self.excused.clear();
+            self.doubts.clear();
+            self.waiting_tables = std::mem::take(&mut outcome.waiting_tables);
+            self.has_given_up = outcome.has_given_up;
             self.lacks_write = outcome.anomalies.iter().any(lacks_write);
             self.is_settled = outcome.is_settled;
             self.is_refused = outcome.is_refused;
@@ -417,34 +380,32 @@ impl Ledger {
         Ok(outcome)
     }
 
-    /// Confirms the anomalies, keeps those that are excused, and returns the failures.
+    /// Confirms the anomalies, keeps those that are in doubt, and returns the failures.
     fn decide(&mut self, mut look: Look<'_>, mut outcome: Outcome) -> Result<Vec<Anomaly>, Halt> {
         if let Some(seed) = outcome.confirmation
-            && outcome.anomalies.iter().any(Anomaly::is_suspect)
+            && outcome.anomalies.iter().any(Anomaly::is_open)
         {
             look.seed = seed;
             outcome = self.judge(&look)?;
         }
         let mut failures = Vec::new();
-        for anomaly in outcome.anomalies {
-            let mut excuse = anomaly.excuse.clone();
-            if anomaly.is_suspect() {
-                if look.run.is_known(&anomaly) {
-                    continue;
-                }
-                // Once the run has failed, no excuse is worth another run.
-                if failures.is_empty() {
-                    excuse = self.check.excuse(&anomaly, look.run).or(excuse);
-                }
-            }
-            let Some(excuse) = excuse else {
-                if let RuleId::Default(_) = anomaly.rule {
-                    self.checked_rules.insert(anomaly.rule.clone());
-                }
-                failures.push(anomaly);
+        for mut anomaly in outcome.anomalies {
+            // The entry for a bug must not also accept a failure that the application has recorded.
+            if anomaly.doubt != Some(Doubt::Recorded) && look.run.is_known(&anomaly) {
                 continue;
-            };
-            self.excused.push(Excused { anomaly, excuse });
+            }
+            // Once the run has failed, no doubt is worth another run.
+            if anomaly.doubt.is_none() && failures.is_empty() {
+                anomaly.doubt = self.check.cross_check(&anomaly, look.run);
+            }
+            if anomaly.doubt.is_some() {
+                self.doubts.push(anomaly);
+                continue;
+            }
+            if let RuleId::Default(_) = anomaly.rule {
+                self.checked_rules.insert(anomaly.rule.clone());
+            }
+            failures.push(anomaly);
         }
         Ok(failures)
     }
@@ -453,7 +414,7 @@ impl Ledger {
 /// Whether a stand-in lacks a write that the run's requests call for.
 fn lacks_write(anomaly: &Anomaly) -> bool {
     let is_owed = anomaly.rule == DefaultRule::WorkFinishes.into()
-        && !matches!(anomaly.excuse, Some(Excuse::OtherResponse(_)));
+        && anomaly.doubt != Some(Doubt::OtherResponse);
     is_owed && matches!(anomaly.evidence, Evidence::Missing { .. } | Evidence::Write(_))
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::anomaly::{Anomaly, Evidence, Excuse};
+use super::anomaly::{Anomaly, Evidence};
 use super::look::{Check, Look, Moment, Place, Run};
 use super::matched::Matched;
 use super::not_judged::NotJudged;
@@ -15,7 +15,7 @@ use crate::alignment::Alignment;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::{OutsideWrite, landed};
-use crate::rules::{self, Breach, Violation, copies, data, duplicates, keys, once, stale};
+use crate::rules::{self, Breach, Doubt, Violation, copies, data, duplicates, keys, once, stale};
 
 pub(super) struct Effects {
     /// Whether some stand-in has `same-data`.
@@ -80,12 +80,12 @@ impl Check for Effects {
         Ok(outcome)
     }
 
-    fn excuse(&self, anomaly: &Anomaly, run: &dyn Run) -> Option<Excuse> {
+    fn cross_check(&self, anomaly: &Anomaly, run: &dyn Run) -> Option<Doubt> {
         let Evidence::Writes { breach: Breach::Repeated { .. }, pair } = &anomaly.evidence else {
             return None;
         };
         let is_start_up = start_up::is_once_per_boot(&pair[1], &run.history(), run);
-        is_start_up.then_some(Excuse::Guess(rules::Doubt::StartUp))
+        is_start_up.then_some(Doubt::StartUp)
     }
 }
 
@@ -134,7 +134,7 @@ pub(super) fn anomaly(Violation { breach, pair, doubt }: Violation<'_>) -> Anoma
     };
     let may_be_mended = breach != Breach::SharedKey;
     let evidence = Evidence::Writes { breach, pair: pair.map(Clone::clone).into() };
-    Anomaly { may_be_mended, ..Anomaly::new(rule, evidence, doubt.map(Excuse::Guess)) }
+    Anomaly { may_be_mended, ..Anomaly::new(rule, evidence, doubt) }
 }
 
 struct Comparison<'a> {
@@ -184,7 +184,7 @@ impl<'a> Comparison<'a> {
         outcome.anomalies.extend(violations.into_iter().map(anomaly));
         outcome.anomalies.extend(values.recorded.into_iter().map(|write| {
             let evidence = Evidence::Write(write.clone().into());
-            Anomaly::new(DefaultRule::SameData, evidence, Some(Excuse::RecordedState))
+            Anomaly::new(DefaultRule::SameData, evidence, Some(Doubt::Recorded))
         }));
         result
     }

@@ -9,9 +9,8 @@ use std::sync::Arc;
 
 use super::look::{Place, Run};
 use super::race::Race;
-use super::references::{Reference, Seed, count_once};
+use super::references::{Reference, Seed, count_once, without};
 use super::retry_references::RetryReferences;
-use super::rule::DefaultRule;
 use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::comparison::is_generated;
@@ -59,7 +58,8 @@ impl Ending<'_> {
         let is_compared = |collection: &Collection, path: &str| self.is_compared(collection, path);
         let comparer = Comparer::new(baseline, &is_compared);
         let compare = |run: &History, allowed: &Allowed, drift: &Found| {
-            let mut found = comparer.compare_beside(run, &allowed.history, drift);
+            let experiment = |calls: &[usize]| without(&allowed.history, calls, self.run);
+            let mut found = comparer.compare_beside(run, &allowed.history, drift, &experiment);
             if self.settled.is_none() {
                 found.remove_expiring();
             }
@@ -101,21 +101,12 @@ impl Ending<'_> {
         outcomes
     }
 
-    /// A store or a stand-in is compared unless the user has turned off one of its rules.
     fn is_compared(&self, collection: &Collection, path: &str) -> bool {
-        use DefaultRule::{EffectOnce, SameData, WorkFinishes};
-        let (place, rules) = match collection.kind {
-            CollectionKind::Table => {
-                (Place::Table(&collection.role, path), &DefaultRule::OF_ROWS[..])
-            }
-            CollectionKind::Records(_) => {
-                (Place::Records(&collection.role), &[SameData, WorkFinishes][..])
-            }
-            CollectionKind::Objects | CollectionKind::Effects => {
-                (Place::StandIn(&collection.role), &[EffectOnce, SameData, WorkFinishes][..])
-            }
-        };
-        rules.iter().all(|rule| self.run.settings().has_rule(*rule, place))
+        self.run.settings().compares(match collection.kind {
+            CollectionKind::Table => Place::Table(&collection.role, path),
+            CollectionKind::Records(_) => Place::Records(&collection.role),
+            CollectionKind::Objects | CollectionKind::Effects => Place::StandIn(&collection.role),
+        })
     }
 
     /// The run as it is after the look-ahead.

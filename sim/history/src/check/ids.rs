@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::anomaly::{Anomaly, Evidence, Excuse};
+use super::anomaly::{Anomaly, Evidence};
 use super::look::{Check, Look, Place};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
@@ -160,10 +160,8 @@ fn anomaly(violation: IdViolation, look: &Look<'_>) -> Anomaly {
         }
     };
     let is_exact = look.settings.is_exact(Place::Records(&violation.pair[1].receiver.role));
-    let excuse = violation.doubt.filter(|_| !is_exact).map(Excuse::Guess);
-    // A doubt about an id excuses no missing work.
-    Anomaly { may_be_mended: false, ..Anomaly::new(rule, Evidence::Ids(violation.into()), excuse) }
-        .with_notices(Vec::new)
+    let doubt = violation.doubt.filter(|_| !is_exact);
+    Anomaly { may_be_mended: false, ..Anomaly::new(rule, Evidence::Ids(violation.into()), doubt) }
 }
 
 /// Makes each reference, and reads its requests, on first use.

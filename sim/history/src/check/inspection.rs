@@ -1,6 +1,6 @@
 //! The check of the rules that read the state through their own workload, as those of MCP agents do.
 
-use super::anomaly::{Anomaly, Evidence, Excuse};
+use super::anomaly::{Anomaly, Evidence};
 use super::look::{Check, Complaint, Look};
 use super::outcome::{Halt, Outcome};
 use super::references::References;
@@ -23,20 +23,20 @@ fn anomaly(
     Complaint { rule, explanation, remedies, guess }: Complaint,
     look: &Look<'_>,
 ) -> Anomaly {
-    let (evidence, excuse) = match guess {
+    let (evidence, doubt) = match guess {
         None => (Evidence::Inspection { explanation, remedies }, None),
         Some((doubt, write)) => {
             // Only the user's own route settles the doubt. A built-in provider declares its effects too.
             let is_denied = is_declared_effect(&write) && write.write.route.is_some();
-            let excuse = (!is_denied).then_some(Excuse::Guess(doubt));
-            (Evidence::InspectedWrite { write, explanation, remedies }, excuse)
+            (
+                Evidence::InspectedWrite { write, explanation, remedies },
+                (!is_denied).then_some(doubt),
+            )
         }
     };
     Anomaly {
         // A job may need a lease to expire after the faults have healed.
         may_be_mended: look.status.has_jobs && look.status.has_faults,
-        ..Anomaly::new(RuleId::Named(rule), evidence, excuse)
+        ..Anomaly::new(RuleId::Named(rule), evidence, doubt)
     }
-    // No work has failed, so the doubt excuses nothing in later checks.
-    .with_notices(Vec::new)
 }

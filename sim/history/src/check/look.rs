@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use holdover_events::clock_range::ClockRange;
 
-use super::anomaly::{Anomaly, Excuse};
+use super::anomaly::Anomaly;
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome};
 use super::references::{References, Seed};
@@ -14,7 +14,6 @@ use crate::history::History;
 use crate::outside::OutsideWrite;
 use crate::rules::Doubt;
 use crate::rules::cleanup::Cleanup;
-use crate::rules::missing::Notice;
 
 /// In fifths of the settle timeout. Most work recovers in the short wait, and the rest may need a lease to expire.
 pub(super) const SHORT_WAIT: u32 = 1;
@@ -32,11 +31,11 @@ pub trait Check {
         Ok(false)
     }
 
-    /// Returns every difference, with its excuse if that is evident.
+    /// Returns every difference, with its doubt if that is evident.
     fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt>;
 
-    /// Returns an excuse that costs a run. The driver asks only before it would fail or have a doubt.
-    fn excuse(&self, _: &Anomaly, _: &dyn Run) -> Option<Excuse> {
+    /// Returns a doubt that costs a run. The driver asks only before an anomaly would fail.
+    fn cross_check(&self, _: &Anomaly, _: &dyn Run) -> Option<Doubt> {
         None
     }
 }
@@ -105,7 +104,18 @@ pub enum Place<'a> {
 pub trait Settings {
     fn has_rule(&self, rule: DefaultRule, place: Place<'_>) -> bool;
 
-    /// Whether no guess may excuse a difference in its data.
+    /// Whether its differences are outcomes. They are unless the user has turned off one of its rules.
+    fn compares(&self, place: Place<'_>) -> bool {
+        use DefaultRule::{EffectOnce, SameData, WorkFinishes};
+        let rules = match place {
+            Place::Table(..) => &DefaultRule::OF_ROWS[..],
+            Place::Records(_) => &[SameData, WorkFinishes],
+            Place::StandIn(_) => &[EffectOnce, SameData, WorkFinishes],
+        };
+        rules.iter().all(|rule| self.has_rule(*rule, place))
+    }
+
+    /// Whether a difference in its data fails without direct evidence.
     fn is_exact(&self, place: Place<'_>) -> bool;
 
     fn compares_table(&self, role: &str, table: &str) -> bool;
@@ -156,7 +166,7 @@ pub struct Complaint {
     pub rule: String,
     pub explanation: String,
     pub remedies: Vec<String>,
-    /// The guess that would excuse it, and the write that it is about.
+    /// Its doubt, and the write that it is about.
     pub guess: Option<(Doubt, Box<OutsideWrite>)>,
 }
 
@@ -189,10 +199,10 @@ pub struct Look<'a> {
     pub(super) seed: Seed,
     /// Whether an inspecting rule has found the writes of all jobs.
     pub(super) has_finished_jobs: bool,
-    /// The works that checks of other stages have excused, or have asked about.
-    pub(super) notices: Vec<Notice>,
-    /// Whether one of those has a doubt, so that the run needs no further one.
+    /// Whether a check of another stage has a doubt, which may explain further differences.
     pub(super) has_doubt: bool,
+    /// Whether one has seen that some work will not finish.
+    pub(super) has_given_up: bool,
     rows: OnceCell<Option<ReadRows>>,
     state: OnceCell<Option<Arc<History>>>,
 }
@@ -207,8 +217,8 @@ impl<'a> Look<'a> {
             moment,
             seed: Seed::Shared,
             has_finished_jobs,
-            notices: Vec::new(),
             has_doubt: false,
+            has_given_up: false,
             rows: OnceCell::new(),
             state: OnceCell::new(),
         }
@@ -223,7 +233,7 @@ impl<'a> Look<'a> {
         let (history, references) = self.run.before(cleanup, retries)?;
         let state = OnceCell::from(Some(Arc::clone(&history)));
         let rows = OnceCell::from(Some(ReadRows { history, is_cut_short: true }));
-        Some((Self { rows, state, notices: self.notices.clone(), ..*self }, references))
+        Some((Self { rows, state, ..*self }, references))
     }
 
     /// A run without faults or skipped time is not compared, because such runs define what is right.
@@ -233,10 +243,6 @@ impl<'a> Look<'a> {
 
     pub(super) fn state(&self) -> Result<&Arc<History>, NotJudged> {
         self.state.get_or_init(|| self.run.read_state()).as_ref().ok_or(NotJudged::UnreadState)
-    }
-
-    pub(super) fn rows_if_read(&self) -> Option<&ReadRows> {
-        self.rows.get()?.as_ref()
     }
 
     pub(super) fn rows(&self) -> Result<&ReadRows, NotJudged> {

@@ -1,11 +1,12 @@
 //! The check loop: what is compared with fault-free runs, and what becomes of each difference.
 //!
 //! A [`Check`] compares one [`Look`] at a run with its [`References`], and returns each difference as an [`Anomaly`].
-//! The [`Driver`] alone waits, confirms an anomaly with the run's own seed, and makes it a failure, a doubt or a note.
+//! The [`Driver`] alone waits, confirms an anomaly with the run's own seed, and makes it a failure or a doubt.
+//! The [`Ending`] of a run without a failure gives its outcomes.
 //!
 //! For example, a worker is killed before it sends a report. `LostWork` finds the missing write. The driver gives the
-//! run its settle timeout, and looks again. The write is also missing beside a fault-free run of the same seed, and has no
-//! [`Excuse`], so the run fails.
+//! run its settle timeout, and looks again. The write is also missing beside a fault-free run of the same seed, and the run
+//! has recorded nothing in its place, so it fails.
 //!
 //! Nothing here performs I/O. The harness implements [`Run`], [`References`] and [`Settings`].
 
@@ -40,8 +41,8 @@ mod takeover;
 #[cfg(test)]
 mod tests;
 
-pub use anomaly::{Anomaly, Compared, Evidence, Excuse, Retried, Stake, Stopped};
-pub use driver::{Driver, Excused};
+pub use anomaly::{Anomaly, Compared, Evidence, Retried, Stake, Stopped, Visibility};
+pub use driver::Driver;
 pub use ending::Ending;
 pub use harm::Harm;
 pub use ids::Ids;

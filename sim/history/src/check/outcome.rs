@@ -1,5 +1,6 @@
 //! The result of one check at one moment.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::anomaly::Anomaly;
@@ -19,6 +20,10 @@ pub struct Outcome {
     pub(super) remarks: Vec<Remark>,
     /// The seed that must confirm the anomalies, if the references had others than the run.
     pub(super) confirmation: Option<Seed>,
+    /// Whether the run lacks work, or has recorded that some has failed. Later checks then expect no whole result.
+    pub(super) has_given_up: bool,
+    /// The names of the tables with a row that waits for a person.
+    pub(super) waiting_tables: BTreeSet<String>,
     /// Whether it has shown what a retry makes of the rows that lagged behind their effects.
     pub(super) is_settled: bool,
     /// Whether a retry has got a conflict that no reference has.

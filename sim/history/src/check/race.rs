@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use holdover_wire::RACE_HOLD_US;
 
-use super::anomaly::{Anomaly, Evidence, Excuse, Stake};
+use super::anomaly::{Anomaly, Evidence, Stake};
 use super::look::{Check, Look, Place};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
@@ -202,7 +202,7 @@ impl Race {
         }
         let is_doubtful = violation.doubt.is_some() && !look.settings.is_exact(place);
         let evidence = Evidence::Race { violation, stake, statuses };
-        Some(Anomaly::new(RULE, evidence, is_doubtful.then_some(Excuse::Guess(doubt))))
+        Some(Anomaly::new(RULE, evidence, is_doubtful.then_some(doubt)))
     }
 
     /// `None` if the two have written only tables that the user ignores.

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::anomaly::{Excuse, Stopped};
+use super::anomaly::Stopped;
 use crate::alignment::Bound;
 use crate::baseline::Baseline;
 use crate::comparison;
 use crate::history::History;
 use crate::rules::stoppage::{Ending, Stoppage};
-use crate::rules::{copies, retries, state};
+use crate::rules::{Doubt, copies, retries, state};
 use crate::text::response_status;
 
 /// The seed of a reference.
@@ -93,12 +93,12 @@ pub(super) fn stoppage(
     references.get(Reference::Lasting).map_or(stoppage, |lasting| find(&[&lasting]))
 }
 
-/// The excuse of work that finishes without the requests that came after it.
-pub(super) fn cancellation(stopped: &Stopped, references: &dyn References) -> Option<Excuse> {
+/// The doubt about work that finishes without the requests that came after it.
+pub(super) fn cancellation(stopped: &Stopped, references: &dyn References) -> Option<Doubt> {
     let Stopped { stop, run, .. } = stopped;
-    let first = &run.operations[*stop.overtakers.first()?];
-    let is_cancelled = !references.stops_without(run, &stop.overtakers);
-    is_cancelled.then(|| Excuse::Cancelled(first.label().into()))
+    let is_cancelled =
+        !stop.overtakers.is_empty() && !references.stops_without(run, &stop.overtakers);
+    is_cancelled.then_some(Doubt::Missing)
 }
 
 /// Whether two histories have the same effects, rows, keys, files and answers, as far as those were read.

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::ageing::ageing;
-use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Retried};
+use super::anomaly::{Anomaly, Compared, Evidence, Retried};
 use super::look::{Check, Look, Moment, Place, Run, SHORT_WAIT};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
@@ -36,7 +36,7 @@ use crate::rows::{TableDifference, TableId};
 use crate::rules::cleanup::{self, Cleanup};
 use crate::rules::retries::{self, Answer, FirstAttempt};
 use crate::rules::rows::{RowBreach, RowViolation};
-use crate::rules::{self, copies, data, finishes};
+use crate::rules::{self, Doubt, copies, data, finishes};
 use crate::text::response_status;
 
 /// Each combination of requests that count twice needs a run, so the retries of more requests are not judged.
@@ -162,10 +162,10 @@ impl Check for Retry {
         Ok(outcome)
     }
 
-    fn excuse(&self, anomaly: &Anomaly, references: &dyn Run) -> Option<Excuse> {
+    fn cross_check(&self, anomaly: &Anomaly, references: &dyn Run) -> Option<Doubt> {
         // The requests of a repetition that stops early are not those of this run.
         let is_whole = anomaly.cleanup.is_none();
-        is_whole.then(|| lost_work::LostWork.excuse(anomaly, references))?
+        is_whole.then(|| lost_work::LostWork.cross_check(anomaly, references))?
     }
 }
 
@@ -326,7 +326,7 @@ impl Comparison<'_> {
             Comparison { failed, look, references, baseline, run, least, tables, counts_once };
         let mut anomalies =
             comparison.against_nearest(&resent.allowed(twice, late, counts_once))?;
-        if !counts_once && anomalies.iter().all(|anomaly| anomaly.excuse.is_some()) {
+        if !counts_once && anomalies.iter().all(|anomaly| anomaly.doubt.is_some()) {
             anomalies.extend(comparison.unrecorded_effects([once, twice])?);
         }
         let is_blocked = answer == Answer::Conflict && has_done_nothing;
@@ -340,7 +340,16 @@ impl Comparison<'_> {
             anomaly.cleanup = failed.cleanup.as_ref().map(|cleanup| cleanup.label().into());
         }
         let confirmation = (look.moment != Moment::Early).then_some(Seed::Own { until: None });
-        Ok(Outcome { anomalies, confirmation, is_settled: true, ..Outcome::default() })
+        // A row with a declared state has no anomaly.
+        let has_given_up = anomalies.is_empty()
+            || anomalies.iter().any(|anomaly| anomaly.rule != DefaultRule::SameData.into());
+        Ok(Outcome {
+            anomalies,
+            confirmation,
+            has_given_up,
+            is_settled: true,
+            ..Outcome::default()
+        })
     }
 
     /// The differences from the reference that explains the run best.
@@ -351,7 +360,7 @@ impl Comparison<'_> {
         let ((first, compared), rest) = allowed.split_first().ok_or(NotJudged::NoReference)?;
         let mut anomalies = self.against(first, *compared)?;
         for (other, compared) in rest {
-            if anomalies.iter().any(Anomaly::is_suspect) {
+            if anomalies.iter().any(is_suspect) {
                 let others = self.against(other, *compared)?;
                 if is_milder(&others, &anomalies) {
                     anomalies = others;
@@ -372,7 +381,7 @@ impl Comparison<'_> {
         }
         let mut anomalies = self.against(twice, Compared::WithRetries)?;
         anomalies
-            .retain(|one| one.rule == DefaultRule::EffectRecorded.into() && one.excuse.is_none());
+            .retain(|one| one.rule == DefaultRule::EffectRecorded.into() && one.doubt.is_none());
         Ok(anomalies)
     }
 
@@ -396,7 +405,6 @@ impl Comparison<'_> {
         for anomaly in &mut of_rows {
             if let Evidence::Rows { violation, .. } = &anomaly.evidence
                 && missing.is_empty()
-                && anomaly.is_suspect()
                 && retries::is_unseen_rest(
                     &violation.table,
                     self.run,
@@ -404,7 +412,8 @@ impl Comparison<'_> {
                     self.counts_once,
                 )
             {
-                anomaly.excuse = Some(Excuse::RecordedState);
+                anomaly.doubt = Some(Doubt::Recorded);
+                anomaly.may_be_mended = false;
             }
         }
         anomalies.extend(missing);
@@ -442,13 +451,13 @@ impl Comparison<'_> {
         if missing.is_empty() {
             return Ok(Vec::new());
         }
-        let mut anomalies = lost_work::explain(look, self.references, [run, reference], missing)?;
+        let mut anomalies = lost_work::explain(look, self.references, [run, reference], &missing)?;
         // A repetition that stops early does not wait for late work.
         if self.failed.cleanup.is_some() {
-            for anomaly in anomalies.iter_mut().filter(|anomaly| anomaly.excuse.is_none()) {
+            for anomaly in anomalies.iter_mut().filter(|anomaly| anomaly.doubt.is_none()) {
                 let Evidence::Missing { write, .. } = &anomaly.evidence else { continue };
                 if !rules::is_declared_effect(write) {
-                    anomaly.excuse = Some(Excuse::Guess(rules::Doubt::LateWork));
+                    anomaly.doubt = Some(Doubt::Missing);
                 }
             }
         }
@@ -466,7 +475,7 @@ impl Comparison<'_> {
                 && self.look.settings.has_rule(DefaultRule::EffectRecorded, place)
                 && rules::rows::is_written_with(write, table, &stopped.reference)
         });
-        let Some(table) = record.filter(|_| anomaly.excuse.is_none()) else { return anomaly };
+        let Some(table) = record.filter(|_| anomaly.doubt.is_none()) else { return anomaly };
         let breach = RowBreach::Unfounded(write.clone());
         let violation =
             RowViolation { breach, table, write: None, is_against_least: true, doubt: None };
@@ -490,9 +499,9 @@ impl Comparison<'_> {
             anomalies.retain_mut(|anomaly| self.doubt_conflict(anomaly));
         } else if is_last {
             // Rows and their work may have expired by now, so only a repeated effect is certain.
-            for anomaly in anomalies.iter_mut().filter(|anomaly| anomaly.excuse.is_none()) {
+            for anomaly in anomalies.iter_mut().filter(|anomaly| anomaly.doubt.is_none()) {
                 if !matches!(anomaly.evidence, Evidence::Writes { .. }) {
-                    anomaly.excuse = Some(Excuse::Guess(rules::Doubt::Rows));
+                    anomaly.doubt = Some(Doubt::Rows);
                 }
             }
         }
@@ -503,8 +512,8 @@ impl Comparison<'_> {
     fn doubt_conflict(&self, anomaly: &mut Anomaly) -> bool {
         let Evidence::Rows { violation, .. } = &anomaly.evidence else { return false };
         let place = Place::Table(&violation.table.role, &violation.table.path);
-        if anomaly.excuse.is_none() && !self.look.settings.is_exact(place) {
-            anomaly.excuse = Some(Excuse::Guess(rules::Doubt::Conflict));
+        if anomaly.doubt.is_none() && !self.look.settings.is_exact(place) {
+            anomaly.doubt = Some(Doubt::Rows);
         }
         true
     }
@@ -514,10 +523,9 @@ impl Comparison<'_> {
         if let Evidence::Rows { violation, .. } = &anomaly.evidence
             && let place = Place::Table(&violation.table.role, &violation.table.path)
             && self.look.settings.has_rule(DefaultRule::WorkFinishes, place)
-            && anomaly.is_suspect()
         {
             anomaly.rule = DefaultRule::WorkFinishes.into();
-            anomaly.excuse = None;
+            anomaly.doubt = None;
         }
     }
 
@@ -567,7 +575,11 @@ pub(super) fn account(
 fn may_record_failure(anomaly: &Anomaly) -> bool {
     let has_unusual_state = matches!(&anomaly.evidence, Evidence::Rows { violation, .. }
         if matches!(violation.breach, RowBreach::GivenUp));
-    has_unusual_state || !anomaly.is_suspect()
+    has_unusual_state || !is_suspect(anomaly)
+}
+
+fn is_suspect(anomaly: &Anomaly) -> bool {
+    anomaly.doubt != Some(Doubt::Recorded)
 }
 
 /// Whether a second request pays again and changes no row. The record of the first payment is then still lacking.
@@ -594,8 +606,8 @@ fn parts(requests: &[usize]) -> impl Iterator<Item = Vec<usize>> {
 fn is_milder(anomalies: &[Anomaly], others: &[Anomaly]) -> bool {
     let lacks_work = |anomaly: &Anomaly| anomaly.rule != DefaultRule::SameData.into();
     let weight = |all: &[Anomaly]| {
-        let suspects = all.iter().filter(|anomaly| anomaly.is_suspect());
-        suspects.map(|anomaly| anomaly.excuse.is_none()).max()
+        let suspects = all.iter().filter(|anomaly| is_suspect(anomaly));
+        suspects.map(|anomaly| anomaly.doubt.is_none()).max()
     };
     weight(anomalies) < weight(others) && !anomalies.iter().any(lacks_work)
 }

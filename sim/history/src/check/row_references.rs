@@ -130,11 +130,6 @@ impl RowReferences {
         }
     }
 
-    /// The reference with the least that must have happened.
-    pub(super) fn least(&self) -> &Arc<History> {
-        self.least.as_ref().unwrap_or(&self.most)
-    }
-
     pub(super) fn most(&self) -> (&Arc<History>, Compared) {
         match &self.least {
             Some(_) => (&self.most, Compared::WithFailedRequests),

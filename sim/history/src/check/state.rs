@@ -6,20 +6,18 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::ageing::ageing;
-use super::anomaly::{Anomaly, Compared, Evidence, Excuse};
+use super::anomaly::{Anomaly, Evidence};
 use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
 use super::race::Race;
-use super::references::{Reference, References, Seed, without};
+use super::references::{Reference, References, Seed};
 use super::retry;
 use super::rule::DefaultRule;
 use super::state_references::StateReferences;
 use crate::baseline::Baseline;
-use crate::changes::{RecordVersions, RowVersions};
+use crate::changes::RecordVersions;
 use crate::history::History;
-use crate::rules::missing::Judge;
-use crate::rules::rows::uncovered::{self, Doubled};
 use crate::rules::state::{self, Circumstances, StateBreach, StateViolation, Weight};
 use crate::rules::{Doubt, cleanup, retries};
 use crate::state::writes::Writes;
@@ -121,8 +119,7 @@ impl FinalState {
         }
         let chosen = match &self.race {
             Some(race) => StateReferences::of_race(run, race, references)?,
-            None => StateReferences::of(run, look.seed, references)?
-                .or_else(|| StateReferences::beside_failure(run, look, references)),
+            None => StateReferences::of(run, look.seed, references)?,
         };
         let Some(chosen) = chosen else {
             self.suspects = Some(BTreeSet::new());
@@ -151,9 +148,8 @@ impl FinalState {
             let circumstances = Circumstances {
                 is_race: self.race.is_some(),
                 counts_once: chosen.counts_once,
-                notices: &look.notices,
                 has_doubt: look.has_doubt,
-                experiment: &|calls| without(reference, calls, references),
+                has_given_up: look.has_given_up,
                 has_clock_step: look.status.has_clock_step,
             };
             let violations = state::judge([run, reference], differences, baseline, circumstances);
@@ -166,35 +162,22 @@ impl FinalState {
         for violation in violations {
             let rule = rule_of(&violation);
             let place = Place::Records(&violation.difference.id.role);
-            let excuse = match violation.weight.min(chosen.weight_max) {
+            let doubt = match violation.weight.min(chosen.weight_max) {
                 _ if !look.settings.has_rule(rule, place) => continue,
                 // One cause shows in several reads and keys.
-                _ if anomalies.iter().any(Anomaly::is_suspect) => break,
-                Weight::Note => Some(Excuse::RecordedState),
-                Weight::Doubt if !look.settings.is_exact(place) => {
-                    Some(Excuse::Guess(self.doubt(&violation)))
-                }
+                _ if !anomalies.is_empty() => break,
+                Weight::Recorded => Some(Doubt::Recorded),
+                Weight::Doubt if !look.settings.is_exact(place) => Some(self.doubt(&violation)),
                 Weight::Doubt | Weight::Failure => None,
             };
             let reference = Arc::clone(reference);
-            let compared = if violation.is_against_experiment {
-                Compared::WithoutFailedWork
-            } else {
-                compared
-            };
-            let is_note = matches!(excuse, Some(Excuse::RecordedState));
-            let versions =
-                if is_note { None } else { RecordVersions::of(run, &violation.difference) };
+            let versions = RecordVersions::of(run, &violation.difference);
             let evidence =
                 Evidence::State { violation: violation.into(), reference, compared, versions };
             anomalies.push(Anomaly {
                 retry: chosen.retry.clone(),
-                ..Anomaly::new(rule, evidence, excuse)
+                ..Anomaly::new(rule, evidence, doubt)
             });
-        }
-        let is_reported = look.has_doubt || anomalies.iter().any(Anomaly::is_suspect);
-        if !is_reported && self.race.is_none() && compared == Compared::SameRequests {
-            anomalies.extend(offset_row(run, reference, look, references));
         }
         Ok(anomalies)
     }
@@ -229,46 +212,11 @@ impl FinalState {
 
     fn doubt(&self, violation: &StateViolation) -> Doubt {
         match violation.breach {
-            StateBreach::GivenUp => Doubt::FailedState,
+            StateBreach::GivenUp => Doubt::Missing,
             _ if self.race.is_none() => Doubt::Rows,
             _ => Doubt::Race,
         }
     }
-}
-
-/// A doubt about a row's total that may end as usual only by a doubled amount. The check of rows has not seen the
-/// failures that are recorded in other stores.
-fn offset_row(
-    run: &History,
-    reference: &Arc<History>,
-    look: &Look<'_>,
-    references: &dyn References,
-) -> Option<Anomaly> {
-    let baseline = &references.baseline();
-    let notices = state::failures(run, reference, baseline);
-    if notices.is_empty() || !look.status.has_rows {
-        return None;
-    }
-    let experiment = |calls: &[usize]| without(reference, calls, references);
-    let judge = Judge::new([run, reference], baseline, &notices, &experiment);
-    let Doubled { violation, is_against_experiment } = uncovered::doubled(&[], &judge, baseline)?;
-    let place = Place::Table(&violation.table.role, &violation.table.path);
-    if !look.settings.has_rule(DefaultRule::SameData, place) {
-        return None;
-    }
-    let excuse = (!look.settings.is_exact(place)).then_some(Excuse::Guess(Doubt::Rows));
-    let evidence = Evidence::Rows {
-        versions: RowVersions::of(run, &violation.table),
-        violation: violation.into(),
-        reference: Arc::clone(reference),
-        compared: if is_against_experiment {
-            Compared::WithoutFailedWork
-        } else {
-            Compared::SameRequests
-        },
-        stopped: None,
-    };
-    Some(Anomaly::new(DefaultRule::SameData, evidence, excuse))
 }
 
 /// What only this run cannot compare.

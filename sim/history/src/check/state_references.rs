@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use super::anomaly::{Compared, Retried};
-use super::look::Look;
 use super::not_judged::NotJudged;
 use super::race::Race;
 use super::references::{Reference, References, Seed, count_once};
@@ -147,24 +146,6 @@ impl StateReferences {
             return Err(NotJudged::SeveralOutcomes);
         }
         Ok(found)
-    }
-
-    /// The reference that a run ends as, if some of its work has failed. A total may then be right only by a doubled amount.
-    pub(super) fn beside_failure(
-        run: &History,
-        look: &Look<'_>,
-        references: &dyn References,
-    ) -> Option<Self> {
-        let has_second_request =
-            !run.retries.is_empty() || !copies::second_requests(run).is_empty();
-        if look.notices.is_empty() || has_second_request {
-            return None;
-        }
-        let baseline = &*references.baseline();
-        let most = Reference::SameRequests { seed: look.seed, run, baseline, bound: Bound::Most };
-        let most = get(references, most).ok()?;
-        let is_right = state::differences(run, &most, baseline).is_empty();
-        is_right.then(|| Self::among(vec![(most, Compared::SameRequests)]))
     }
 
     /// These are the references of [`retry`]. The state must agree with the rows and the effects on which it is.

@@ -1,6 +1,6 @@
 //! The check of a staged [takeover](crate::takeover), whose experiment has given its verdict.
 
-use super::anomaly::{Anomaly, Evidence, Excuse};
+use super::anomaly::{Anomaly, Evidence};
 use super::look::{Check, Look};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
@@ -28,9 +28,9 @@ impl Check for Takeover {
                 Ok(Vec::new())
             }
             Ok(Verdict::Broken(effect)) => {
-                let excuse = effect.is_doubtful.then_some(Excuse::Guess(Doubt::LateWrite));
+                let doubt = effect.is_doubtful.then_some(Doubt::LateWrite);
                 let evidence = Evidence::Takeover(effect.clone());
-                let anomaly = Anomaly::new(DefaultRule::NoStaleEffect, evidence, excuse);
+                let anomaly = Anomaly::new(DefaultRule::NoStaleEffect, evidence, doubt);
                 Ok(vec![Anomaly { may_be_mended: false, ..anomaly }])
             }
             Err(reason) => {

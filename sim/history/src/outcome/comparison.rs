@@ -2,8 +2,10 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::contents::{Contents, Entries, Entry, Fields, Reading, Scope, collection_of};
+use super::declared::{self, EndedWorks, Writers};
 use super::description;
 use super::difference::{Change, Difference, Times};
 use super::pairing::{Pair, Pairing};
@@ -16,7 +18,7 @@ use crate::rows::mask::{Noise, id_of};
 use crate::snapshot::{Collection, CollectionKind, outer_field};
 use crate::state::Source;
 use crate::takeover::{ClaimedCell, Jobs};
-use crate::text::group;
+use crate::text::{group, surplus};
 
 /// A run may wait this long for its work, so a key that expires sooner does not outlast it.
 const SETTLING_NS: u64 = 300_000_000_000;
@@ -24,7 +26,19 @@ const SETTLING_NS: u64 = 300_000_000_000;
 /// The number of items that have each difference.
 type Counts = BTreeMap<Difference, usize>;
 
+/// Repeats a reference without the clients' calls with these indices, if that is possible.
+type Experiment<'a> = &'a dyn Fn(&[usize]) -> Option<Arc<History>>;
+
 type ShiftedIds = BTreeSet<(i64, i64)>;
+
+/// How a comparison treats an item with a declared state.
+#[derive(Clone, Copy)]
+enum Declared<'a> {
+    /// It covers the missing part of its own work.
+    Covers,
+    /// It differs like any other. Several requests have sent each of the `shares`.
+    Differs { shares: &'a [f64] },
+}
 
 /// The result of a comparison.
 #[derive(Default)]
@@ -36,6 +50,12 @@ pub(crate) struct Found {
     expiring: BTreeSet<Collection>,
     /// Those with an item that has a declared state. A job may change it in skipped time.
     declared: BTreeSet<Collection>,
+    /// The differences that such a state may explain, although no owner shows that.
+    beside_declared: BTreeSet<Difference>,
+    /// The numbers that are off by an amount which several requests have sent. Only for [`Declared::Differs`].
+    off_by_share: BTreeMap<Collection, Vec<Difference>>,
+    /// The requests whose work has such a state, if a reference without them lacks just that work.
+    ended_requests: Option<Vec<usize>>,
     /// The outlines of the items that only one of the runs has.
     unpaired: BTreeMap<Collection, BTreeSet<Fields>>,
 }
@@ -103,7 +123,7 @@ impl<'a> Comparer<'a> {
     }
 
     pub(crate) fn compare(&self, run: &History, reference: &History) -> Found {
-        self.compare_beside(run, reference, &Found::default())
+        self.compare_beside(run, reference, &Found::default(), &|_| None)
     }
 
     /// Leaves out the fields and the kinds of item that time alone changes. `drift` compares a long fault-free run with a
@@ -113,6 +133,49 @@ impl<'a> Comparer<'a> {
         run: &History,
         reference: &History,
         drift: &Found,
+        experiment: Experiment<'_>,
+    ) -> Found {
+        let mut found = self.compare_items(run, reference, drift, Declared::Covers);
+        let shares =
+            &found.ended_requests.as_ref().map_or_default(|_| declared::shared_amounts(reference));
+        if !(found.beside_declared.is_empty() && shares.is_empty())
+            && let Some(without) = found.ended_requests.as_deref().and_then(experiment)
+        {
+            // The run lacks nothing that it would have without the failed requests.
+            let rest = self.compare_items(run, &without, drift, Declared::Differs { shares });
+            for (collection, counts) in &mut found.collections {
+                let lacking = || {
+                    rest.collections
+                        .get(collection)
+                        .into_iter()
+                        .flat_map(Counts::keys)
+                        .filter(|one| !one.is_addition())
+                };
+                counts.retain(|difference, _| {
+                    !found.beside_declared.contains(difference)
+                        || !rest.scope.covers(collection)
+                        || lacking().any(|other| {
+                            difference.field.is_empty() || other.field == difference.field
+                        })
+                });
+            }
+            // A total that ends as usual still has the failed share, or twice the equal one of another request.
+            for (collection, mut kept) in rest.off_by_share {
+                let counts = found.collections.entry(collection).or_default();
+                kept.retain(|one| counts.keys().all(|other| other.field != one.field));
+                counts.extend(kept.into_iter().map(|difference| (difference, 1)));
+            }
+        }
+        found.collections.retain(|_, counts| !counts.is_empty());
+        found
+    }
+
+    fn compare_items(
+        &self,
+        run: &History,
+        reference: &History,
+        drift: &Found,
+        declared: Declared<'_>,
     ) -> Found {
         let issued = issued_ids([run, reference]);
         let shifted_ids = shifted_ids(run, reference);
@@ -129,6 +192,7 @@ impl<'a> Comparer<'a> {
         let has_failed_over = replicas(run) != replicas(reference);
         let claims = Claims { comparer: self, runs: [run, reference], cells: OnceCell::new() };
         let names: BTreeSet<_> = own.collections.keys().chain(usual.collections.keys()).collect();
+        let mut compared = Vec::new();
         for collection in names {
             let sides =
                 || [&own, &usual].into_iter().filter_map(|all| all.collections.get(collection));
@@ -161,40 +225,64 @@ impl<'a> Comparer<'a> {
                 });
                 entries
             });
-            let mut pairing = Pairing::of(&own, &usual);
+            compared.push(Masked {
+                collection,
+                own,
+                usual,
+                is_repeatable: sides().any(|entries: &Entries| entries.is_repeatable),
+                is_of_queue: sides().any(|entries| entries.is_of_queue),
+            });
+        }
+        let pairings: Vec<_> =
+            compared.iter().map(|one| Pairing::of(&one.own, &one.usual)).collect();
+        let mut ended = None;
+        for (Masked { collection, .. }, pairing) in compared.iter().zip(&pairings) {
             let unpaired = pairing.extra.iter().chain(&pairing.missing);
             found
                 .unpaired
-                .insert(collection.clone(), unpaired.map(|entry| entry.outline()).collect());
-            if pairing.remove_declared() {
-                found.declared.insert(collection.clone());
+                .insert((*collection).clone(), unpaired.map(|entry| entry.outline()).collect());
+            if let Declared::Differs { shares } = declared {
+                let open = pairing.pairs.iter().filter(|pair| pair.own.declared.is_empty());
+                let off = open.flat_map(|pair| {
+                    description::of_pair(collection, *pair, |field| {
+                        !declared::is_off_by_share(*pair, field, shares)
+                    })
+                });
+                found.off_by_share.insert(
+                    (*collection).clone(),
+                    off.filter(|one| matches!(one.change, Change::Higher | Change::Lower))
+                        .collect(),
+                );
+                continue;
             }
+            for (own, usual) in pairing.declared() {
+                found.declared.insert((*collection).clone());
+                ended
+                    .get_or_insert_with(|| EndedWorks::new(run, reference))
+                    .add(collection, own, usual);
+            }
+        }
+        found.ended_requests = ended.as_ref().and_then(EndedWorks::requests);
+        for (items, pairing) in compared.iter().zip(pairings) {
+            let collection = items.collection;
             let comparison = CollectionComparison {
-                collection,
-                precision,
-                usual: &usual,
-                is_repeatable: sides().any(|entries: &Entries| entries.is_repeatable),
+                items,
+                precision: self.baseline.precisions().of(collection),
                 claims: &claims,
                 shifted_ids: &shifted_ids,
+                ended: ended.as_ref().map(|ended| (ended, Writers::of(reference, collection))),
             };
-            let mut counts = comparison.counts(pairing);
+            let mut counts = comparison.counts(pairing, &mut found.beside_declared);
             for drifting in drift.collections.get(collection).into_iter().flat_map(Counts::keys) {
                 if !drifting.field.is_empty() && drifting.change != Change::Extra {
                     counts.retain(|difference, _| difference.field != drifting.field);
                 }
             }
-            if sides().any(|entries| entries.is_of_queue) {
+            if items.is_of_queue {
                 counts.retain(|difference, _| difference.change == Change::New);
             }
             found.collections.insert(collection.clone(), counts);
         }
-        let has_declared_item = !found.declared.is_empty();
-        found.collections.retain(|_, counts| {
-            // Work that has failed for good is missing by definition.
-            counts
-                .retain(|difference, _| !has_declared_item || difference.change != Change::Missing);
-            !counts.is_empty()
-        });
         found
     }
 
@@ -259,39 +347,69 @@ impl Claims<'_, '_> {
     }
 }
 
+/// The masked items of one collection in a run and in its reference.
+struct Masked<'a> {
+    collection: &'a Collection,
+    own: Vec<Entry>,
+    usual: Vec<Entry>,
+    is_repeatable: bool,
+    is_of_queue: bool,
+}
+
 /// What the differences of one collection depend on.
 struct CollectionComparison<'a, 'b> {
-    collection: &'a Collection,
+    items: &'a Masked<'a>,
     precision: &'a Usual,
-    /// The masked items of the reference.
-    usual: &'a [Entry],
-    is_repeatable: bool,
     claims: &'a Claims<'a, 'b>,
     shifted_ids: &'a ShiftedIds,
+    /// `None` if the run has no declared state.
+    ended: Option<(&'a EndedWorks<'a>, Writers<'a>)>,
 }
 
 impl CollectionComparison<'_, '_> {
-    fn counts(&self, Pairing { pairs, extra, missing }: Pairing<'_>) -> Counts {
-        let Self { collection, precision, .. } = self;
+    /// Also adds those that a declared state may explain to `beside_declared`.
+    fn counts(&self, pairing: Pairing<'_>, beside_declared: &mut BTreeSet<Difference>) -> Counts {
+        let Pairing { pairs, extra, mut missing } = pairing;
+        let Masked { collection, usual, is_repeatable, .. } = self.items;
+        let precision = self.precision;
         let mut all = Vec::new();
         for pair in pairs {
-            all.extend(description::of_pair(collection, pair, |field| {
-                self.may_differ(pair, field)
-            }));
+            let mut differences =
+                description::of_pair(collection, pair, |field| self.may_differ(pair, field));
+            if let Some((ended, writers)) = &self.ended {
+                let is_declared = !pair.own.declared.is_empty();
+                differences.retain(|difference| {
+                    if is_declared {
+                        !ended.cover_field(writers, pair, &difference.field)
+                    } else {
+                        difference.change != Change::Missing || !ended.own(writers, pair.usual)
+                    }
+                });
+                let open =
+                    differences.iter().filter(|one| is_declared || one.change == Change::Missing);
+                beside_declared.extend(open.cloned());
+            }
+            all.extend(differences);
         }
         // Which reads are sent depends on the client, and not on the state.
         if collection.kind != CollectionKind::Records(Source::Read) {
             let whole = |change| Difference::new(collection, "", change);
-            let usual: BTreeSet<_> = self.usual.iter().map(|entry| &entry.fields).collect();
-            for entry in extra {
+            let usual_fields: BTreeSet<_> = usual.iter().map(|entry| &entry.fields).collect();
+            for entry in extra.into_iter().filter(|entry| entry.declared.is_empty()) {
                 let unusual = description::of_extra(collection, entry, precision);
-                if usual.contains(&entry.fields) {
-                    all.extend((!self.is_repeatable).then(|| whole(Change::Duplicate)));
+                if usual_fields.contains(&entry.fields) {
+                    all.extend((!is_repeatable).then(|| whole(Change::Duplicate)));
                 } else if unusual.is_empty() {
                     all.push(whole(if precision.has_items { Change::Extra } else { Change::New }));
                 } else {
                     all.extend(unusual);
                 }
+            }
+            if let Some((ended, writers)) = self.ended.as_ref().filter(|_| !missing.is_empty()) {
+                // Masks hide which of several like items is missing, so only their number counts.
+                let own = usual.iter().filter(|entry| ended.own(writers, entry));
+                missing = surplus(missing, own.map(|entry| &entry.fields), |entry| &entry.fields);
+                beside_declared.extend(missing.first().map(|_| whole(Change::Missing)));
             }
             all.extend(missing.iter().map(|_| whole(Change::Missing)));
         }
@@ -304,8 +422,9 @@ impl CollectionComparison<'_, '_> {
 
     /// A table names the columns that have ids. Any other store may quote one under any name.
     fn may_differ(&self, pair: Pair<'_>, field: &str) -> bool {
-        if self.collection.kind == CollectionKind::Table {
-            return self.claims.have_written(self.collection, [pair.own, pair.usual], field);
+        let collection = self.items.collection;
+        if collection.kind == CollectionKind::Table {
+            return self.claims.have_written(collection, [pair.own, pair.usual], field);
         }
         let [own, usual] = [pair.own, pair.usual].map(|entry| -> Option<BTreeSet<i64>> {
             entry.values(field).iter().map(|value| value.parse().ok()).collect()

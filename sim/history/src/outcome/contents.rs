@@ -12,7 +12,7 @@ use crate::comparison::{is_generated, replace_words};
 use crate::history::History;
 use crate::rows::mask::{MASK, Noise, mask_value};
 use crate::rows::{Column, Extent, Table};
-use crate::rules::rows::given_up::ANY_VALUE;
+use crate::rules::rows::failed_states::ANY_VALUE;
 use crate::snapshot::{Collection, CollectionKind, Item, Items, Snapshot, outer_field};
 use crate::state::layout::{Layout, Precision};
 use crate::state::leaves::pattern;
@@ -29,8 +29,8 @@ pub(super) struct Entry {
     /// Its key in the snapshot. Another run may give it another.
     pub(super) key: String,
     pub(super) fields: Fields,
-    /// Whether the user has declared that it records a failure, or waits for a person.
-    pub(super) is_declared: bool,
+    /// The field of each value that the user has declared to record a failure, or to wait for a person.
+    pub(super) declared: Vec<String>,
     /// Whether one of its values is the name of a credential, as in a list of settings.
     pub(super) names_credential: bool,
 }
@@ -146,7 +146,7 @@ impl Contents {
                 own.all.push(Entry {
                     key: key.clone(),
                     fields,
-                    is_declared: items.declared.contains(key) || has_declared_state(item, items),
+                    declared: declared_fields(key, item, items),
                     names_credential: texts.any(|text| announces_credential(text)),
                 });
             }
@@ -224,12 +224,16 @@ fn is_id(path: &str, columns: &[Column]) -> bool {
     path != PRESENCE && Column { name: name.into(), ..Column::default() }.may_refer()
 }
 
-fn has_declared_state(item: &Item, items: &Items) -> bool {
-    items.columns.iter().any(|column| {
-        column.failed_values.iter().chain(&column.waiting_values).any(|state| {
-            let own = item.iter().filter(|(path, _)| outer_field(path) == column.name);
-            own.flat_map(|(_, values)| values)
-                .any(|value| state == ANY_VALUE || value.text == *state)
-        })
-    })
+fn declared_fields(key: &str, item: &Item, items: &Items) -> Vec<String> {
+    let mut paths = items.declared.get(key).cloned().unwrap_or_default();
+    for column in &items.columns {
+        let states = || column.failed_values.iter().chain(&column.waiting_values);
+        for (path, values) in item.iter().filter(|(path, _)| outer_field(path) == column.name) {
+            let declared = values
+                .iter()
+                .filter(|value| states().any(|state| state == ANY_VALUE || value.text == *state));
+            paths.extend(declared.map(|_| path.clone()));
+        }
+    }
+    paths.iter().map(|path| field_name(path)).collect()
 }

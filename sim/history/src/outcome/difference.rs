@@ -94,7 +94,7 @@ pub enum Change {
     Higher,
     Lower,
     Replaced,
-    /// Only this guess makes the run right.
+    /// A check has seen something that is no direct evidence.
     InDoubt(Doubt),
     Unchecked(Gap),
 }

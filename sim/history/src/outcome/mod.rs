@@ -8,11 +8,12 @@
 //!
 //! * what the fault-free runs [show to vary](precision), and the numbers that only name a row;
 //! * the cells that a [claim](crate::takeover::ClaimedCell) has written last in both runs;
-//! * a row with a declared state of failure, and the items that are missing beside it;
+//! * an item with a [declared] state of failure, and the missing part of its own work;
 //! * what is [not among the contents](contents) of a run.
 
 mod comparison;
 mod contents;
+mod declared;
 mod description;
 mod difference;
 mod pairing;

@@ -52,12 +52,11 @@ impl<'a> Pairing<'a> {
         pairing
     }
 
-    /// Leaves out the run's items that have a declared state. Returns whether there was any.
-    pub(super) fn remove_declared(&mut self) -> bool {
-        let count = self.pairs.len() + self.extra.len();
-        self.pairs.retain(|pair| !pair.own.is_declared);
-        self.extra.retain(|entry| !entry.is_declared);
-        self.pairs.len() + self.extra.len() < count
+    /// The run's items that differ and have a declared state, each with the item whose place it takes.
+    pub(super) fn declared(&self) -> impl Iterator<Item = (&'a Entry, Option<&'a Entry>)> {
+        let paired = self.pairs.iter().map(|pair| (pair.own, Some(pair.usual)));
+        let all = paired.chain(self.extra.iter().map(|entry| (*entry, None)));
+        all.filter(|(own, _)| !own.declared.is_empty())
     }
 
     fn cancel<K: Ord>(&mut self, key: impl Fn(&'a Entry) -> K) {

@@ -133,7 +133,7 @@ impl Usual {
             (field.clone(), precision.mask(values))
         });
         let fields = masked.filter(|(_, values)| !values.is_empty()).collect();
-        Entry { key: entry.key.clone(), fields, ..*entry }
+        Entry { key: entry.key.clone(), fields, declared: entry.declared.clone(), ..*entry }
     }
 
     pub(super) fn mask_all(&self, entries: &[Entry]) -> Vec<Entry> {

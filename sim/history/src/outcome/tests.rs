@@ -86,7 +86,8 @@ fn the_rows_of_a_timer_hide_no_other_row_of_their_table() {
         (", billed 0, billed 0, beat 1", "events Duplicate"),
     ] {
         assert_eq!(outcome(&with(rows), [&often[0], &often[1]]), expected);
-        let found = comparer.compare_beside(&tables(&with(rows)), &rarely.runs[0], &drift);
+        let found =
+            comparer.compare_beside(&tables(&with(rows)), &rarely.runs[0], &drift, &|_| None);
         assert_eq!(words(found.differences()), expected);
     }
 }

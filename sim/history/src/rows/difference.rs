@@ -21,12 +21,12 @@ const PAIRED_ROWS_MAX: usize = 200;
 pub type Fields = Vec<(Column, Option<String>)>;
 
 /// The value of a column, unless it is `NULL` or the row lacks it.
-pub(crate) fn value_in<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
+fn value_in<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
     fields.iter().find(|(column, _)| column.name == name)?.1.as_deref()
 }
 
 /// Whether a column is named like an id, and so may have that of something which is not in any table.
-pub(crate) fn may_have_id_in(fields: &Fields, name: &str) -> bool {
+fn may_have_id_in(fields: &Fields, name: &str) -> bool {
     fields.iter().any(|(column, _)| column.name == name && column.may_refer())
 }
 

@@ -87,63 +87,9 @@ pub(crate) fn differences(
     reference: &History,
     layout: &Layout,
 ) -> Option<Vec<TableDifference>> {
-    compare(run, reference, layout, true)
-}
-
-/// The columns that [`differences`] overlooks, because the numbers in their texts may be serial ids.
-pub(crate) fn masked_texts(
-    run: &History,
-    reference: &History,
-    layout: &Layout,
-) -> Vec<TableDifference> {
-    let shown = differences(run, reference, layout).unwrap_or_default();
-    let mut tables = compare(run, reference, layout, false).unwrap_or_default();
-    for row in tables.iter_mut().flat_map(|table| &mut table.rows) {
-        for other in shown.iter().flat_map(|table| &table.rows) {
-            if other.own == row.own {
-                row.columns.retain(|column| !other.columns.contains(column));
-            }
-        }
-    }
-    tables
-}
-
-/// The rows that two runs have alike. Their `columns` are those with a compared number.
-pub(crate) fn equal_numbers(
-    run: &History,
-    reference: &History,
-    layout: &Layout,
-) -> Vec<TableDifference> {
-    let issued = issued_ids([run, reference]);
-    let noise = Noise { replicas: &run.replicas, has_shifted_ids: true, issued: &issued };
-    let tables = layout.compared.iter().filter_map(|(id, table)| {
-        let own = tables_by_id(run)?.remove(id)?;
-        let usual = tables_by_id(reference)?.remove(id)?;
-        let models = differing_rows(&[], &table.mask(&usual, noise), table);
-        let mut models = group(models.into_iter().rev(), |row| row.values.clone());
-        let mut rows = differing_rows(&table.mask(&own, noise), &[], table);
-        rows.retain_mut(|row| {
-            let numbers = table.columns().zip(&row.values).filter(|(_, value)| {
-                value.as_ref().is_some_and(|value| value.parse::<f64>().is_ok())
-            });
-            row.columns = numbers.map(|(column, _)| column.clone()).collect();
-            row.usual = models.get_mut(&row.values).and_then(|alike| alike.pop()?.usual);
-            row.usual.is_some()
-        });
-        TableDifference::of(usual[0], rows)
-    });
-    tables.collect()
-}
-
-fn compare(
-    run: &History,
-    reference: &History,
-    layout: &Layout,
-    may_quote_ids: bool,
-) -> Option<Vec<TableDifference>> {
     let own = tables_by_id(run)?;
     let usual = tables_by_id(reference)?;
-    let has_shifted_ids = may_quote_ids && serial_ids(&own) != serial_ids(&usual);
+    let has_shifted_ids = serial_ids(&own) != serial_ids(&usual);
     let issued = issued_ids([run, reference]);
     let noise = Noise { replicas: &run.replicas, has_shifted_ids, issued: &issued };
     let mut differences = Vec::new();

@@ -18,8 +18,8 @@ mod teardown;
 pub(crate) mod varying;
 pub(crate) mod write;
 
+pub(crate) use difference::has_grown_by;
 pub use difference::{Fields, RowDifference, TableDifference};
-pub(crate) use difference::{has_grown_by, may_have_id_in, value_in};
 pub use mask::TableId;
 pub use table::{Column, Extent, ROWS_MAX, Row, Table, date_of, names_table, suggests_log};
 pub use tables::Tables;

@@ -25,7 +25,7 @@ pub(crate) fn day_of(value: &str) -> Option<Date> {
 }
 
 /// Whether faults can explain the time between two days.
-pub(super) fn are_near(day: Date, other: Date) -> bool {
+pub(crate) fn are_near(day: Date, other: Date) -> bool {
     day.duration_since(other).as_hours().abs() <= DRIFT_HOURS_MAX
 }
 

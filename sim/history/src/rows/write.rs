@@ -34,8 +34,6 @@ pub struct RowWrite {
     pub(crate) names: Words,
     /// For a write to a file: the row's key or else its old values as conditions, and the whole new row.
     pub(crate) cells: Option<Cells>,
-    /// For a write to a file: the columns whose times it has changed, which its access omits.
-    pub(crate) changed_times: Vec<String>,
     /// The writer's thread, if that is known.
     pub(crate) thread: Option<u64>,
     /// What its store says that it has written, even with equal values. Empty if only its text is known.
@@ -65,7 +63,6 @@ impl RowWrite {
             shape: request.shape.clone(),
             names,
             cells: None,
-            changed_times: Vec::new(),
             thread: call.thread,
             changes: Vec::new(),
             is_secondary: false,
@@ -93,11 +90,6 @@ impl RowWrite {
     /// Whether it assigns this column, or may do so indirectly.
     pub(crate) fn may_assign(&self, column: &str) -> bool {
         self.assigns(column) || self.is_indirect()
-    }
-
-    /// Whether it [may assign](Self::may_assign) this column, or has changed its time in a file.
-    pub(crate) fn may_set(&self, column: &str) -> bool {
-        self.may_assign(column) || self.changed_times.iter().any(|time| time == column)
     }
 
     /// Whether it may account for a difference in this column. The access of a write to a file omits its times.
@@ -181,7 +173,7 @@ fn file_write(commit: Commit<'_>, table: &Table, old: Option<&Row>, new: Option<
         (_, None) => ("DELETE", Change::Delete),
         _ => ("UPDATE", Change::Set),
     };
-    let (mut fields, mut changed_times, mut names) = (Vec::new(), Vec::new(), Words::new());
+    let (mut fields, mut names) = (Vec::new(), Words::new());
     for (place, (column, value)) in table.columns.iter().zip(new.into_iter().flatten()).enumerate()
     {
         if let Some(old) = old {
@@ -190,7 +182,6 @@ fn file_write(commit: Commit<'_>, table: &Table, old: Option<&Row>, new: Option<
             }
             // Whether a time changes depends on the timing.
             if column.is_time || value.as_deref().and_then(date_of).is_some() {
-                changed_times.push(column.name.clone());
                 continue;
             }
             fields.push(column.name.clone());
@@ -232,7 +223,6 @@ fn file_write(commit: Commit<'_>, table: &Table, old: Option<&Row>, new: Option<
         access: access.into(),
         names,
         cells: Some(row_cells(table, old, new)),
-        changed_times,
         thread: commit.thread,
         changes: vec![logged.into()],
         is_secondary: false,

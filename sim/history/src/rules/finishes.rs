@@ -32,12 +32,6 @@ fn of_servers(history: &History) -> impl Iterator<Item = &OutsideWrite> {
     landed.filter(|write| write.sending.kind != Some(HostKind::Client))
 }
 
-/// The writes of a reference on one route that a run may be found to lack.
-pub(super) fn owed<'a>(reference: &'a History, route: &str) -> Vec<&'a OutsideWrite> {
-    let writes = of_servers(reference).filter(|write| write.route() == route);
-    writes.filter(|write| !is_superseded(write, reference)).collect()
-}
-
 fn item_count(writes: &[&OutsideWrite]) -> usize {
     let size = |write: &&OutsideWrite| {
         if write.write.updated_object().is_some() { 1 } else { write.item_count() }
@@ -96,27 +90,6 @@ pub fn missing<'a>(
     missing
 }
 
-/// All the writes of `reference` that a run lacks on the routes of its [`missing`] ones.
-pub(crate) fn all_missing<'a>(
-    history: &History,
-    reference: &'a History,
-    missing: &[&OutsideWrite],
-    baseline: &Baseline,
-) -> Vec<&'a OutsideWrite> {
-    let own = landed(history);
-    let mut all = Vec::new();
-    for (route, usual) in landed(reference) {
-        if missing.iter().any(|write| write.route() == route) {
-            all.extend(unpaired(own.get(route).map_or(&[], Vec::as_slice), &usual, baseline));
-            let updates = reference.writes.iter().filter(|update| update.route() == route);
-            all.extend(updates.filter(|update| is_lost_return(update, history, reference)));
-        }
-    }
-    all.retain(|write| !is_superseded(write, reference));
-    all.sort_by_key(|write| write.at_ns);
-    all
-}
-
 /// The number of items in each list of some effects.
 fn list_sizes<'a>(writes: &[&'a OutsideWrite]) -> BTreeMap<&'a str, usize> {
     let mut sizes = BTreeMap::new();
@@ -153,11 +126,7 @@ fn shorter_lists<'a>(own: &[&OutsideWrite], usual: &[&'a OutsideWrite]) -> Vec<&
 }
 
 /// Whether an update sets an earlier value again, as in `on`, `off`, `on`, and the run has stopped before it.
-pub(crate) fn is_lost_return(
-    update: &OutsideWrite,
-    history: &History,
-    reference: &History,
-) -> bool {
+fn is_lost_return(update: &OutsideWrite, history: &History, reference: &History) -> bool {
     let Some(object) = update.write.updated_object() else { return false };
     let count = |run: &History| {
         let landed = run.writes.iter().filter(|write| write.write.has_landed());

@@ -54,13 +54,6 @@ impl ChangedInputs {
         };
         is_distinct && !removed.is_empty() && self.0.iter().any(is_origin)
     }
-
-    /// Whether a value of the run has any word of a changed answer.
-    pub(super) fn occur_in(&self, own: &str) -> bool {
-        self.0
-            .iter()
-            .any(|answer| words(own).iter().any(|word| word.len() > 1 && answer.new.contains(word)))
-    }
 }
 
 /// The words that a text has more often than another.

@@ -1,13 +1,12 @@
 //! The automatic rules. Each compares a run with fault-free ones, and is a pure function of their histories.
 //!
-//! A guess may not excuse a violation in silence. If only a guess makes a run acceptable, a rule returns the
-//! violation with a [`Doubt`], and the user reviews its outcome.
+//! A violation without a [`Doubt`] has direct evidence, and fails its run. Any other leads to an
+//! [outcome](crate::outcome).
 
 mod attempts;
 pub mod cleanup;
 pub mod copies;
 pub mod data;
-mod doubled;
 pub mod duplicates;
 pub mod finishes;
 pub mod ids;
@@ -15,8 +14,6 @@ mod inputs;
 pub mod keys;
 pub mod late;
 pub mod marked;
-pub mod missing;
-mod numbers;
 pub mod once;
 pub mod races;
 mod recorded;
@@ -27,9 +24,9 @@ pub mod stale;
 pub mod state;
 pub mod stoppage;
 mod superseded;
-mod tally;
 #[cfg(test)]
 mod tests;
+mod trace;
 mod variants;
 mod violation;
 mod vocabulary;

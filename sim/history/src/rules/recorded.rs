@@ -4,18 +4,17 @@
 //! dead-letter queue, `status = 'failed'` or a refund. Such a write is *novel*: it is at a new site, has a new
 //! word, or has a result at a site that otherwise finds nothing to do.
 //!
-//! Housekeeping after a restart or a reconnection is novel too, so the write must also belong to a job. It does if it
-//! follows the job's failed call to another service, or if the model of [work](crate::work) knows its owner. A write that
-//! is only in a place where jobs end is a guess, which raises a doubt and excuses nothing.
-//! And it is not the last act if that work is attempted or resumed afterwards.
+//! Housekeeping after a restart or a reconnection is novel too, so the write must also follow the job's failed call to
+//! another service, or be in a place where jobs end. It is not the last act if that work is attempted or resumed afterwards.
+//!
+//! Only work that has stopped silently fails its run. Any other leaves an [outcome](crate::outcome).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::missing::Notice;
 use super::rows::annotation::is_log;
-use super::rows::given_up::Trace;
 use super::rows::records;
+use super::trace::Trace;
 use super::vocabulary::{Novelty, Vocabulary};
 use crate::baseline::Baseline;
 use crate::cause::{Rhythm, Step, Trail};
@@ -33,27 +32,6 @@ const REACTION_NS: u64 = 125_000_000_000;
 /// Each record takes a pass over the run, and a retry loop may write thousands.
 const RECORDS_MAX: usize = 100;
 
-/// A novel write that has recorded a failure, or may have.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Record {
-    /// The index of its operation.
-    pub(crate) call: usize,
-    /// Whether its process made it soon after a failed call of the job.
-    is_reaction: bool,
-}
-
-impl Record {
-    /// The owner is sought only now, because the rows of the `run` may have been read in the meantime.
-    fn notice(self, run: &History) -> Notice {
-        let notice = Notice::of_call(self.call, run);
-        if self.is_reaction || notice.owner().known().is_some() || names_work(self.call, run) {
-            notice
-        } else {
-            notice.into_guess()
-        }
-    }
-}
-
 fn names_work(call: usize, run: &History) -> bool {
     run.works().named_in(&text_of(&run.operations[call].sent)).known().is_some()
 }
@@ -63,8 +41,8 @@ fn names_work(call: usize, run: &History) -> bool {
 pub enum Ending {
     /// Nothing has taken note.
     Silent,
-    /// These writes have recorded failures. There is at least one, and the latest comes first.
-    Recorded(Vec<Record>),
+    /// The operations with these indices have recorded failures. There is at least one, and the latest comes first.
+    Recorded(Vec<usize>),
     /// The write to a SQLite file with this index has recorded it.
     RecordedInFile(usize),
     /// After its failed attempt, this host has written to its disk or sent undecoded traffic.
@@ -75,7 +53,7 @@ impl Ending {
     /// Whether a table has the latest record, so that the rows must show whether that has lasted.
     pub(crate) fn is_in_table(&self, run: &History) -> bool {
         match self {
-            Self::Recorded(records) => run.acts()[records[0].call].row_write.is_some(),
+            Self::Recorded(records) => run.acts()[records[0]].row_write.is_some(),
             Self::RecordedInFile(_) => true,
             Self::Silent | Self::Unread(_) => false,
         }
@@ -86,21 +64,13 @@ impl Ending {
         let [run, reference] = sides;
         match self {
             Self::Recorded(records) => {
-                records.iter().map(|record| trace(record.call, sides, baseline)).min()
+                records.iter().map(|record| trace(*record, sides, baseline)).min()
             }
             Self::RecordedInFile(index) => {
                 Some(Trace::of(run.row_writes.get(*index)?, run, reference, baseline))
             }
             Self::Silent | Self::Unread(_) => None,
         }
-    }
-
-    /// Those of the records that have lasted. The rows of a file are their own notices.
-    pub(crate) fn notices(&self, sides: [&History; 2], baseline: &Baseline) -> Vec<Notice> {
-        let Self::Recorded(records) = self else { return Vec::new() };
-        let kept =
-            records.iter().filter(|record| trace(record.call, sides, baseline) == Trace::Kept);
-        kept.map(|record| record.notice(sides[0])).collect()
     }
 }
 
@@ -160,8 +130,8 @@ pub(super) fn ending(
             continue;
         }
         let works = history.works().owners[index].known();
-        let has_later_record = records.iter().any(|later: &Record| {
-            works.is_some() && history.works().owners[later.call].known() == works
+        let has_later_record = records.iter().any(|later: &usize| {
+            works.is_some() && history.works().owners[*later].known() == works
         });
         let attempt =
             *attempts.entry(works).or_insert_with(|| stopped.last_open_attempt(Some(index)));
@@ -179,7 +149,7 @@ pub(super) fn ending(
             is_reaction || stopped.is_where_jobs_end(index, &vocabulary)
         };
         if belongs && (!stopped.is_resumed_after(index) || stopped.is_told(index, &vocabulary)) {
-            records.push(Record { call: index, is_reaction });
+            records.push(index);
         }
         if records.len() == RECORDS_MAX {
             break;
@@ -284,9 +254,6 @@ impl Stopped<'_> {
 
     /// Whether a novel write is a candidate for a record, although it follows no failed call. A refused connection
     /// leaves no call, and neither does a crash.
-    ///
-    /// This only rules out housekeeping, which may share a job's thread. A candidate also needs an [owner](Record::notice)
-    /// to excuse anything.
     fn is_where_jobs_end(&self, index: usize, vocabulary: &Vocabulary) -> bool {
         let write = &self.steps[index];
         let is_worker = self.goals.iter().any(|goal| goal.role == write.host.role);

@@ -213,7 +213,7 @@ pub(crate) fn differing_tables(
     reference: &History,
     baseline: &Baseline,
 ) -> Vec<TableDifference> {
-    differences(run, reference, &baseline.layout, baseline).unwrap_or_default()
+    differences(run, reference, &baseline.layout).unwrap_or_default()
 }
 
 /// Whether nothing of a request's work is done. `least` lacks the request, and `once` has it. Rows that an attempt has only

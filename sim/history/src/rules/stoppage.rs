@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 pub use super::recorded::Ending;
 use super::recorded::{ending, recorded_in_file};
+pub(crate) use super::trace::Trace;
 use super::violation::is_declared_effect;
 use crate::alignment::Alignment;
 use crate::baseline::Baseline;

@@ -12,7 +12,7 @@ pub struct Violation<'a> {
     pub breach: Breach,
     /// In the order of their arrival. The second one is the site of the failure.
     pub pair: [&'a OutsideWrite; 2],
-    /// The guess that would make the run acceptable, if there is one.
+    /// `None` if it is direct evidence.
     pub doubt: Option<Doubt>,
 }
 
@@ -56,7 +56,7 @@ pub enum Breach {
     },
 }
 
-/// The guesses that can excuse a violation.
+/// The reason why a difference is no direct evidence, and needs review instead.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Doubt {
@@ -72,32 +72,26 @@ pub enum Doubt {
     Notice,
     /// The value may be a version or the number of an attempt.
     Bookkeeping,
-    /// The failure may be recorded in a store that is not read.
-    UnreadStore,
-    /// The rows may be bookkeeping, or the result of another right order.
+    /// Data differs, and no write shows that this is wrong.
     Rows,
+    /// The run has recorded a failure, or a failed attempt has left something. Waiting would not change that.
+    Recorded,
+    /// Work is missing, and something may have taken its place, cancelled it or postponed it.
+    Missing,
+    /// Work is missing, and its request has succeeded with an unusual response.
+    OtherResponse,
     /// The row that should record an effect may be about something else, or may be mended later.
     Unrecorded,
     /// That row may wait for the retry of a request that its client saw fail.
     Lagging,
     /// What a race has changed may be bookkeeping, or the work of a third party.
     Race,
-    /// The row's value may mean that its work has failed for good.
-    FailedState,
     /// The effect may be harmless without the rest of its work.
     Uncompensated,
-    /// The work may finish later than a run that stops before a clean-up waits.
-    LateWork,
     /// Each of several hosts may be meant to make the effect.
     EachHost,
-    /// What has made a retry conflict with its first attempt may expire.
-    Conflict,
     /// Like [`Race`](Self::Race), for a response or a write to a stand-in, which `ignore` cannot name.
     RaceResult,
-    /// The row's value may mean that a person is to find out whether its effect has landed.
-    Waiting,
-    /// The missing write may belong to the work whose failure is on record.
-    Owner,
     /// Another MCP call may have changed the number of writes, in a way that no reference shows.
     OtherCall,
     /// A write that names no call may have taken the place of the missing one.

@@ -48,12 +48,6 @@ pub(crate) fn steady_sites(runs: &[std::sync::Arc<History>]) -> BTreeSet<SiteNam
     counts.reduce(|one, other| &one & &other).into_iter().flatten().map(|(site, _)| site).collect()
 }
 
-/// The indices of the writes at those sites.
-pub(crate) fn at_steady_sites(run: &History, steady_sites: &BTreeSet<SiteName>) -> Vec<usize> {
-    let sites = by_site(run).into_iter().filter(|(site, _)| steady_sites.contains(site));
-    sites.flat_map(|(_, calls)| calls).collect()
-}
-
 impl Writes {
     pub(crate) fn of(
         run: &History,

@@ -1,14 +1,13 @@
 //! The work of each request: which steps, rows and records belong to it.
 //!
 //! For example, `POST /orders` inserts row 7 of `jobs`. A worker's poll returns that row, and the same thread then
-//! sends a mail. All of that is the work of one request, so its failure can excuse that mail and no other.
+//! sends a mail. All of that is the work of one request, so its declared failure covers that mail and no other.
 //!
 //! The model uses four facts: the requests that a host had not answered yet, the rows that a statement touched, the
 //! ids in a message, and the thread that sent it. Where they leave a doubt, the [`Owner`] says so.
 
 mod attempt;
 mod attribution;
-mod calls;
 pub(crate) mod claims;
 mod facts;
 pub(crate) mod habits;
@@ -26,33 +25,16 @@ mod touch;
 
 pub(crate) use attempt::{Attempt, is_contended};
 pub(crate) use ids::ID_CHARS_MIN;
-pub(crate) use model::{Origin, Owner, Relation, WorkId, Works};
+pub(crate) use model::{Owner, Relation, WorkId, Works};
 pub(crate) use touch::RowId;
 
 use std::sync::Arc;
 
 use crate::history::History;
-use crate::operation::Operation;
 
 impl History {
     /// Built on the first call. Rows link its steps only if they were read.
     pub(crate) fn works(&self) -> &Arc<Works> {
         self.derived.works.get_or_init(|| attribution::works(self).into())
-    }
-
-    /// The acts that were carried out, and have the statement or the site of an act of `model`.
-    pub(crate) fn writes_like(&self, model: &Self, act: usize) -> impl Iterator<Item = usize> {
-        let write = model.acts()[act].row_write.map(|write| &model.row_writes[write]);
-        let site = model.operations.get(act).map(Operation::site_name);
-        (0..self.acts().len()).filter(move |own| match (self.acts()[*own].row_write, write) {
-            (Some(own), Some(write)) => {
-                let own = &self.row_writes[own];
-                own.label == write.label && own.shape == write.shape
-            }
-            (None, None) => {
-                self.outcomes[*own].is_applied && Some(self.operations[*own].site_name()) == site
-            }
-            (Some(_), None) | (None, Some(_)) => false,
-        })
     }
 }

@@ -19,8 +19,6 @@ pub(crate) enum Origin {
     Request(SiteName),
     /// A row of the table with this name, which was prepared or is one of a request's several jobs.
     Job(String),
-    /// The MCP call with this mark.
-    Call(String),
 }
 
 /// A request or a job, with every change that it causes.
@@ -150,13 +148,6 @@ impl Works {
         self.writers.get(row).map_or(&[], Vec::as_slice)
     }
 
-    /// Whether the facts lead from an act to a request.
-    pub(crate) fn knows_request(&self, act: usize) -> bool {
-        self.owners[act]
-            .known()
-            .is_some_and(|works| works.iter().all(|work| !self.all[*work].is_orphan()))
-    }
-
     /// The work that a text names.
     pub(crate) fn named_in(&self, text: &str) -> Owner {
         self.holder(&ids::of(text), u64::MAX)
@@ -248,13 +239,6 @@ impl Works {
             [] if self.all.is_empty() => Relation::Same,
             _ => Relation::Uncertain,
         }
-    }
-
-    /// Whether two sets have a work in common. Unlike a [relation](Self::relation), it ignores what depends on what.
-    pub(crate) fn overlap(&self, works: &BTreeSet<WorkId>, others: &BTreeSet<WorkId>) -> bool {
-        let is_same =
-            |own: &WorkId, other: &WorkId| self.relation_of(*own, *other) == Relation::Same;
-        works.iter().any(|own| others.iter().any(|other| is_same(own, other)))
     }
 
     /// Whether two things belong to one work.

@@ -1,4 +1,4 @@
-//! Puts the results of the checks into words: failures, doubts, notes and remarks.
+//! Puts the results of the checks into words: failures, doubts and remarks.
 
 mod contrast;
 mod credential;
@@ -17,7 +17,7 @@ pub(crate) mod versions;
 mod writes;
 
 use holdover_events::text::one_line;
-use holdover_history::check::{Anomaly, Evidence, Excuse, Excused, Stake};
+use holdover_history::check::{Anomaly, Evidence, Stake, Visibility};
 use holdover_history::outcome::{Change, Outcome};
 use holdover_history::rules::{Doubt, Violation};
 use holdover_history::{History, Operation, OutsideWrite};
@@ -25,7 +25,6 @@ use holdover_history::{History, Operation, OutsideWrite};
 use super::settings::Settings;
 use crate::interface::Interface;
 use crate::rule::{Broken, Explanation};
-use crate::stand_in::facts::Fact;
 use crate::world::World;
 pub(crate) use race::Contenders;
 use race::RaceWording;
@@ -43,15 +42,15 @@ pub(crate) struct Wording<'a> {
     pub(crate) contenders: Option<&'a Contenders>,
 }
 
-/// An anomaly that only a guess has kept from failing its run.
+/// An anomaly without direct evidence.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Doubted {
     pub(crate) outcome: Outcome,
-    /// The rule that the run breaks if the guess is wrong.
+    pub(crate) doubt: Doubt,
+    /// The rule that the run may break.
     pub(crate) rule: String,
     pub(crate) evidence: Vec<String>,
-    /// Whether any outcome of the run's data shows it too.
-    pub(crate) is_about_data: bool,
+    pub(crate) visibility: Visibility,
 }
 
 /// The description of some evidence.
@@ -109,7 +108,7 @@ impl Wording<'_> {
         Broken { subject: subject.into(), ..Broken::new(anomaly.rule.name(), problem) }
     }
 
-    /// The outcome of an anomaly that only a guess excuses, and the lines of its evidence.
+    /// The outcome of an anomaly that is in doubt, and the lines of its evidence.
     pub(crate) fn doubt(&self, anomaly: &Anomaly, doubt: Doubt) -> Doubted {
         let Words { host, subject, problem, .. } = self.words(anomaly);
         let secrets = self.world.secrets();
@@ -117,45 +116,11 @@ impl Wording<'_> {
         let outcome = Outcome::of_check(&host, &subject, Change::InDoubt(doubt));
         Doubted {
             outcome: outcome::without_secrets(outcome, &secrets),
+            doubt,
             rule: anomaly.rule.name().into(),
             evidence: evidence.lines().map(Into::into).collect(),
-            is_about_data: anomaly.is_in_compared_data(),
+            visibility: anomaly.visibility(self.settings),
         }
-    }
-
-    /// The note of an excuse, after its host and subject. `faults` are those of its run, in the past tense.
-    pub(crate) fn fact(
-        &self,
-        Excused { anomaly, excuse }: &Excused,
-        faults: Vec<String>,
-    ) -> Option<(String, String, Fact)> {
-        let Words { host, subject, .. } = self.words(anomaly);
-        let table = anomaly.evidence.table();
-        let mut subject = table.map_or(subject, Into::into);
-        let fact = match (excuse.clone(), table) {
-            (Excuse::RecordedFailure { label, host, is_in_file }, _) => {
-                let record = format!("`{label}` {} {host}", if is_in_file { "on" } else { "to" });
-                Fact::RecordedFailure { record, faults }
-            }
-            (Excuse::RecordedState, _) if matches!(anomaly.evidence, Evidence::State { .. }) => {
-                Fact::ExcusedRecords
-            }
-            (Excuse::RecordedState, Some(_)) => Fact::RecordedRow,
-            (Excuse::RecordedState, None) => Fact::RecordedState,
-            (Excuse::FailedState { column, state }, _) => {
-                subject = format!("{subject}.{column}");
-                Fact::FailedState { state }
-            }
-            (Excuse::OtherOrder, _) => Fact::ReorderedRow,
-            (Excuse::OtherResponse(request), Some(_)) => Fact::RowAfterOtherResponse { request },
-            (Excuse::OtherResponse(request), None) => Fact::OtherResponse { request },
-            (Excuse::Cancelled(request), Some(_)) => Fact::OvertakenRow { request },
-            (Excuse::Cancelled(request), None) => Fact::Overtaken { request },
-            (Excuse::Declared, Some(_)) => Fact::WaitingRow,
-            // The row that waits has a note of its own, and a guess has an outcome.
-            (Excuse::Declared, None) | (Excuse::Guess(_), _) => return None,
-        };
-        Some((host, subject, fact))
     }
 
     fn words(&self, anomaly: &Anomaly) -> Words {

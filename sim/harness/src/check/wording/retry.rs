@@ -25,7 +25,6 @@ pub(super) fn headline(retried: &Retried, evidence: &Evidence) -> Option<String>
             RowBreach::Unfinished(_)
                 | RowBreach::HalfMade
                 | RowBreach::GivenUp
-                | RowBreach::Bystander
                 | RowBreach::Unexplained
         )
     } else {

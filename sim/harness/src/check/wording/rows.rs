@@ -3,8 +3,7 @@
 use holdover_events::text::one_line;
 use holdover_history::check::Compared;
 use holdover_history::rows::{RowWrite, TableDifference};
-use holdover_history::rules::Doubt;
-use holdover_history::rules::rows::given_up::ANY_VALUE;
+use holdover_history::rules::rows::failed_states::ANY_VALUE;
 use holdover_history::rules::rows::{RowBreach, RowViolation};
 
 use super::row_table::{self, VALUE_CHARS_MAX};
@@ -27,7 +26,6 @@ pub(super) fn reference_line(compared: Compared) -> String {
         Compared::WithCopyInSequence => "has the request and its copy in sequence",
         Compared::WithLateRequests => "gets the requests that the client saw fail only at its end",
         Compared::WithRetries => "carries out the requests that the client saw fail twice",
-        Compared::WithoutFailedWork => "lacks the requests whose work has failed",
     };
     format!("\n  The reference is a fault-free run that {reference}.")
 }
@@ -43,9 +41,9 @@ pub(super) struct RowWording<'a> {
 
 impl RowWording<'_> {
     pub(super) fn words(&self, stop: Option<&StopWording<'_>>) -> Words {
-        let RowViolation { breach, table, doubt, .. } = self.violation;
+        let RowViolation { breach, table, .. } = self.violation;
         // One table has one doubt about its states.
-        let is_about_state = matches!(breach, RowBreach::GivenUp) || *doubt == Some(Doubt::Waiting);
+        let is_about_state = matches!(breach, RowBreach::GivenUp);
         Words {
             host: self.host.into(),
             subject: if is_about_state { table.name.clone() } else { ignore_entry(table) },
@@ -79,7 +77,6 @@ impl RowWording<'_> {
                     "{place} ends wrong, because a failure replaced the result of finished work"
                 )
             }
-            RowBreach::Renumbered => format!("{place} ends with a lower id after a restart"),
             RowBreach::Unexplained => format!("{place} ends as in no fault-free run"),
             RowBreach::Unfinished(_) => {
                 format!("the work on {place} stopped, and nothing reported a failure")
@@ -88,9 +85,6 @@ impl RowWording<'_> {
                 format!("{place} has lost a write in a crash, although its commit was confirmed")
             }
             RowBreach::HalfMade => format!("a request stays half done, and {place} lacks its part"),
-            RowBreach::Bystander => {
-                format!("the work on {place} stopped, and only another row records a failure")
-            }
             RowBreach::GivenUp => {
                 format!(
                     "the work on {place} is not done, and its row has a value that no fault-free run writes"
@@ -144,7 +138,6 @@ impl RowWording<'_> {
                 "Record a failure only while the work is open and the attempt still has its claim, as with `WHERE id = $1 \
                  AND state = 'running' AND attempt = $2`. A write without a response may have taken effect."
             }
-            RowBreach::Renumbered => "Take ids from a stored sequence, or make them random.",
             RowBreach::Unexplained => "Make the result independent of the order in which the writes land.",
             RowBreach::LostCommit => {
                 "Let the server confirm a commit only once it is on the disk. In PostgreSQL, leave `fsync` and \
@@ -154,7 +147,6 @@ impl RowWording<'_> {
             RowBreach::Unfinished(_) => stop_remedy.unwrap_or(
                 "Make these writes in one transaction, or store that the rest is due and resume it after a restart.",
             ),
-            RowBreach::Bystander => "Let the other jobs go on after one has failed, or record their failures too.",
             RowBreach::GivenUp => "Let a worker take up the rows that are in this state.",
             RowBreach::Uncompensated(_) => {
                 "Take back each earlier effect, as with a refund, before the row reaches this state. Store that this is \

@@ -119,11 +119,8 @@ impl StateWording<'_> {
             let problem = format!("{meeting}, and {place} {}:{table}", contenders.wrong_ending());
             return Explanation::from(problem).with_steps(contenders.steps()).with_evidence(origin);
         }
-        let StateViolation { breach, weight, write, is_against_experiment, .. } = *self.violation;
+        let StateViolation { breach, weight, write, .. } = *self.violation;
         let problem = match breach {
-            StateBreach::Repeated if is_against_experiment && write.is_none() => format!(
-                "{place} may still have the amount of a failed request, or may have an equal amount twice"
-            ),
             StateBreach::Repeated if weight < Weight::Failure => {
                 format!("{place} may show that a change was made twice")
             }

@@ -195,9 +195,6 @@ impl Scout<'_, '_> {
             self.report_unfinished(broken);
             return Ok(None);
         }
-        if is_last && self.overdue.is_none() {
-            trial.review_doubts();
-        }
         match self.overdue {
             Some(Overdue::Work) => {
                 if (has_news || is_last) && trial.has_recovered() {

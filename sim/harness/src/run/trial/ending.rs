@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_history::History;
-use holdover_history::check::{DefaultRule, Ending, NotJudged, Remark, Stage};
+use holdover_history::check::{DefaultRule, Ending, NotJudged, Remark, Stage, Visibility};
 use holdover_history::outcome::{Change, Gap, Outcome};
 use holdover_history::rules::Doubt;
 
@@ -62,10 +62,17 @@ impl Trial<'_> {
     }
 
     /// Adds what the checks of a run without a failure could not decide. `activity` must have their results.
-    pub(in crate::run) fn add_undecided_checks(&self, activity: &mut Activity) {
+    pub(in crate::run) fn add_undecided_checks(&self, activity: &mut Activity, is_compared: bool) {
         let has_difference = activity.outcomes.iter().any(Outcome::is_of_data);
-        for doubt in activity.doubts.iter().filter(|one| !(one.is_about_data && has_difference)) {
-            if !activity.outcomes.contains(&doubt.outcome) {
+        let has_known_failure = !self.execution.triage.matched.borrow().is_empty();
+        for doubt in &activity.doubts {
+            let is_covered = match doubt.visibility {
+                Visibility::Whole if has_known_failure => doubt.doubt == Doubt::Recorded,
+                Visibility::Whole => is_compared,
+                Visibility::Partial => has_difference,
+                Visibility::None => false,
+            };
+            if !is_covered && !activity.outcomes.contains(&doubt.outcome) {
                 activity.outcomes.push(doubt.outcome.clone());
             }
         }
@@ -101,6 +108,7 @@ fn gap_of_takeover(reason: NotJudged) -> Option<Gap> {
         Reason::NoSuccessor(_) => Some(Gap::NoSuccessor),
         Reason::FailedStall
         | Reason::BlockedServer
+        | Reason::NoFaultFreeRun
         | Reason::OutOfTime
         | Reason::UnreadRows
         | Reason::UnreadState => Some(Gap::FailedTakeover),

@@ -318,13 +318,6 @@ impl<'a> Trial<'a> {
         self.fail_with(|driver, view| Ok(driver.overlooked_failure(view))).ok()?
     }
 
-    pub(super) fn review_doubts(&mut self) {
-        let _ = self.drive(|driver, view| {
-            driver.review_doubts(view);
-            Ok(())
-        });
-    }
-
     /// See [`Driver::lasting_refusal`]. The system's own rules know nothing of the retry.
     pub(super) fn lasting_refusal(&mut self) -> Option<Broken> {
         let rules = self.execution.runner.rules.take();

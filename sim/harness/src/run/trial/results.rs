@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use holdover_history::check::{DefaultRule, Evidence, Excuse, Excused, NotJudged, Remark, RuleId};
+use holdover_history::check::{DefaultRule, Evidence, NotJudged, Remark, RuleId};
 
 use super::Trial;
 use crate::check::wording::{Doubted, Wording, remarks};
 use crate::rule::Subscription;
 use crate::rule::witness::Witnesses;
 use crate::run::execution::Execution;
-use crate::run::staged::is_staging;
 use crate::run::takeovers::Takeover;
 use crate::run::{Activity, Finding, Run};
 use crate::stand_in::facts::Facts;
@@ -120,19 +119,14 @@ impl Trial<'_> {
 
     /// Only a run that passes has shown how its work ends. Without faults it is compared with nothing, so only its ids can
     /// be wrong.
-    fn excused(&self, run: &Run) -> impl Iterator<Item = &Excused> {
-        let (has_passed, has_faults) = (run.finding.is_none(), !run.faults_fired.is_empty());
-        self.driver.excused().filter(move |excused| {
-            has_passed && (has_faults || matches!(excused.anomaly.evidence, Evidence::Ids(_)))
-        })
-    }
-
     fn doubts(&self, run: &Run) -> Vec<Doubted> {
-        let doubts = self.excused(run).filter_map(|Excused { anomaly, excuse }| {
-            let Excuse::Guess(doubt) = excuse else { return None };
-            Some(self.wording().doubt(anomaly, *doubt))
+        let (has_passed, has_faults) = (run.finding.is_none(), !run.faults_fired.is_empty());
+        let anomalies = self.driver.doubts().filter(|anomaly| {
+            has_passed && (has_faults || matches!(anomaly.evidence, Evidence::Ids(_)))
         });
-        doubts.collect()
+        anomalies
+            .filter_map(|anomaly| Some(self.wording().doubt(anomaly, anomaly.doubt?)))
+            .collect()
     }
 
     fn facts(&self, run: &Run) -> Facts {
@@ -162,15 +156,8 @@ impl Trial<'_> {
             if is_of_program && run.faults_fired.is_empty() {
                 watch.blame_latest_guess(finding.host(), world);
             }
-        } else {
-            if !run.faults_fired.is_empty() {
-                watch.excuse_effects();
-            }
-            let fired =
-                run.faults_fired.iter().filter(|fired| !is_staging(self.execution.plan, fired));
-            let faults = || fired.clone().map(|fired| fired.fault.past()).collect();
-            let notes = self.excused(run).filter_map(|one| self.wording().fact(one, faults()));
-            facts.extend(notes);
+        } else if !run.faults_fired.is_empty() {
+            watch.excuse_effects();
         }
         for (host, subject, fact) in facts {
             watch.add(&host, &subject, fact);

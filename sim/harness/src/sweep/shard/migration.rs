@@ -11,6 +11,21 @@ use serde_json::{Value, json};
 use crate::plan::format_2;
 use crate::rule::Subscription;
 
+/// The notes about differences that a run passed with, each with the doubt that it has become.
+const NOTES: [(&str, Doubt); 11] = [
+    ("excused-records", Doubt::Recorded),
+    ("failed-state", Doubt::Recorded),
+    ("other-response", Doubt::OtherResponse),
+    ("overtaken", Doubt::Missing),
+    ("overtaken-row", Doubt::Missing),
+    ("recorded-failure", Doubt::Missing),
+    ("recorded-row", Doubt::Recorded),
+    ("recorded-state", Doubt::Recorded),
+    ("reordered-row", Doubt::Rows),
+    ("row-after-other-response", Doubt::OtherResponse),
+    ("waiting-row", Doubt::Recorded),
+];
+
 /// Rewrites the JSON of a shard's state in its current form.
 pub(super) fn migrate(data: &mut Value) {
     migrate_failures(data);
@@ -42,6 +57,7 @@ fn migrate_counts(data: &mut Value) {
             counts.entry("observations").or_insert(situations);
         }
         if let Some(observations) = counts.get_mut("observations") {
+            migrate_notes(observations);
             migrate_questions(observations);
         }
         for path in ["/subscriptions", "/observations/activity/unknown_runs"] {
@@ -53,6 +69,30 @@ fn migrate_counts(data: &mut Value) {
                 *stored = by_text.iter().map(pair).collect();
             }
         }
+    }
+}
+
+/// Each of the [`NOTES`] becomes a question, whose evidence has its fields.
+fn migrate_notes(observations: &mut Value) {
+    let facts = observations.pointer_mut("/activity/stand_ins").and_then(Value::as_array_mut);
+    for fact in facts.into_iter().flatten().filter_map(|entry| entry.get_mut(2)) {
+        let is_kind = |(kind, _): &&(&str, Doubt)| *fact == *kind || fact.get(kind).is_some();
+        let Some((kind, doubt)) = NOTES.iter().find(is_kind) else { continue };
+        let mut evidence = vec![format!("An earlier release accepted this as `{kind}`.")];
+        let fields = fact[kind].as_object().into_iter().flatten();
+        evidence.extend(
+            fields.filter_map(|(name, value)| Some(format!("{name}: {}", value.as_str()?))),
+        );
+        let faults = fact[kind].get("faults").cloned().unwrap_or(json!([]));
+        *fact = json!({ "question": { "doubt": doubt, "evidence": evidence.join("\n"), "faults": faults } });
+    }
+}
+
+fn doubt_of(stored: &Value) -> Option<Doubt> {
+    match stored.as_str()? {
+        "late-work" | "owner" | "unread-store" => Some(Doubt::Missing),
+        "conflict" | "failed-state" | "waiting" => Some(Doubt::Rows),
+        _ => Doubt::deserialize(stored).ok(),
     }
 }
 
@@ -69,7 +109,7 @@ fn migrate_questions(observations: &mut Value) {
     let mut outcomes = BTreeMap::new();
     for fact in &questions {
         let question = &fact[2]["question"];
-        let Ok(doubt) = Doubt::deserialize(&question["doubt"]) else { continue };
+        let Some(doubt) = doubt_of(&question["doubt"]) else { continue };
         let [host, subject, evidence] =
             [&fact[0], &fact[1], &question["evidence"]].map(|text| text.as_str().unwrap_or(""));
         let plan = plans.iter().find(|plan| {
@@ -139,6 +179,40 @@ mod tests {
             assert_eq!(subscription(text, &rules), expected);
             assert_eq!(expected.to_string(), text);
         }
+    }
+
+    #[test]
+    fn old_notes_and_questions_become_outcomes() {
+        let question = json!({ "doubt": "owner", "evidence": "a label is missing", "faults": [] });
+        let record = json!({ "record": "`LPUSH dead` to cache", "faults": ["worker was killed"] });
+        let mut observations = json!({ "activity": { "stand_ins": [
+            ["db", "orders", "recorded-row"],
+            ["db", "orders", "compared-table"],
+            ["mail", "POST /labels", { "question": question }],
+            ["pay", "POST /charges", { "recorded-failure": record }],
+        ] } });
+        migrate_notes(&mut observations);
+        migrate_questions(&mut observations);
+        assert_eq!(
+            observations["activity"]["stand_ins"],
+            json!([["db", "orders", "compared-table"]])
+        );
+        let outcomes = observations["outcomes"].as_array().unwrap();
+        let expected = [
+            ("db", "orders", Doubt::Recorded),
+            ("mail", "POST /labels", Doubt::Missing),
+            ("pay", "POST /charges", Doubt::Missing),
+        ];
+        assert_eq!(
+            outcomes.iter().map(|seen| seen["outcome"].clone()).collect::<Vec<_>>(),
+            expected.map(|(host, subject, doubt)| json!(Outcome::of_check(
+                host,
+                subject,
+                Change::InDoubt(doubt)
+            )))
+        );
+        assert_eq!(outcomes[2]["example"]["faults"], record["faults"]);
+        assert_eq!(outcomes[2]["example"]["evidence"][1], "record: `LPUSH dead` to cache");
     }
 
     #[test]

@@ -3,18 +3,16 @@
 use super::{Literal, verdict};
 use crate::check::outcome::Outcome;
 use crate::check::{
-    Anomaly, Check, Driver, Evidence, Excuse, Halt, Look, Moment, NotJudged, References, RuleId,
-    Seed, Setup, Stage, Status,
+    Anomaly, Check, Driver, Evidence, Halt, Look, Moment, NotJudged, References, RuleId, Seed,
+    Setup, Stage, Status,
 };
 use crate::rules::Doubt;
-
-const GUESS: Excuse = Excuse::Guess(Doubt::Rows);
 
 type Found = Result<Vec<Anomaly>, NotJudged>;
 
 struct Given {
     find: fn(&Look<'_>) -> Found,
-    costly_excuse: Option<Excuse>,
+    costly_doubt: Option<Doubt>,
 }
 
 impl Check for Given {
@@ -23,14 +21,14 @@ impl Check for Given {
         Ok(Outcome { confirmation: Some(Seed::Own { until: None }), ..outcome })
     }
 
-    fn excuse(&self, _: &Anomaly, _: &dyn crate::check::Run) -> Option<Excuse> {
-        self.costly_excuse.clone()
+    fn cross_check(&self, _: &Anomaly, _: &dyn crate::check::Run) -> Option<Doubt> {
+        self.costly_doubt
     }
 }
 
-fn anomaly(rule: &str, excuse: Option<Excuse>) -> Anomaly {
+fn anomaly(rule: &str, doubt: Option<Doubt>) -> Anomaly {
     let evidence = Evidence::Inspection { explanation: String::new(), remedies: Vec::new() };
-    Anomaly::new(RuleId::Named(rule.into()), evidence, excuse)
+    Anomaly::new(RuleId::Named(rule.into()), evidence, doubt)
 }
 
 fn unpaid_if(is_unpaid: bool) -> Vec<Anomaly> {
@@ -38,7 +36,7 @@ fn unpaid_if(is_unpaid: bool) -> Vec<Anomaly> {
 }
 
 fn driver(stage: Stage, finds: &[fn(&Look<'_>) -> Found]) -> Driver {
-    let check = |find| -> Box<dyn Check> { Box::new(Given { find, costly_excuse: None }) };
+    let check = |find| -> Box<dyn Check> { Box::new(Given { find, costly_doubt: None }) };
     Driver::with_checks(finds.iter().map(|find| (stage, check(*find))).collect())
 }
 
@@ -85,37 +83,40 @@ fn the_runs_own_seed_must_confirm_an_anomaly() {
 }
 
 #[test]
-fn a_guess_is_a_doubt_and_another_excuse_a_note() {
+fn a_doubt_is_waited_for_unless_the_run_has_recorded_its_failure() {
     let run = &Literal::default();
     assert_eq!(
-        judge(Stage::Effects, run, |_| Ok(vec![anomaly("paid", Some(GUESS))])),
+        judge(Stage::Effects, run, |_| Ok(vec![anomaly("paid", Some(Doubt::Rows))])),
         "[] asks: paid"
     );
     assert_eq!(
-        judge(Stage::Work, run, |_| Ok(vec![anomaly("paid", Some(GUESS))])),
+        judge(Stage::Work, run, |_| Ok(vec![anomaly("paid", Some(Doubt::Rows))])),
         "[1, 4] asks: paid"
     );
     let verdict = judge(Stage::Work, run, |look| {
-        assert_eq!(look.seed, Seed::Shared, "a note costs no confirmation");
-        Ok(vec![anomaly("paid", Some(Excuse::RecordedState))])
+        assert_eq!(look.seed, Seed::Shared, "a record costs no confirmation");
+        Ok(vec![anomaly("paid", Some(Doubt::Recorded))])
     });
-    assert_eq!(verdict, "[] notes: paid");
+    assert_eq!(verdict, "[] recorded");
 }
 
 #[test]
 fn a_known_failure_is_neither_a_failure_nor_a_doubt() {
     let run = &Literal { known: vec!["paid"], ..Literal::default() };
     assert_eq!(judge(Stage::Effects, run, |_| Ok(unpaid_if(true))), "[] ");
-    assert_eq!(judge(Stage::Work, run, |_| Ok(vec![anomaly("paid", Some(GUESS))])), "[1, 4] ");
+    assert_eq!(
+        judge(Stage::Work, run, |_| Ok(vec![anomaly("paid", Some(Doubt::Rows))])),
+        "[1, 4] "
+    );
 }
 
 #[test]
-fn an_excuse_or_a_known_failure_hides_no_other_anomaly() {
+fn a_doubt_or_a_known_failure_hides_no_other_anomaly() {
     fn harmless() -> Vec<Anomaly> {
         vec![
             anomaly("known", None),
-            anomaly("sent", Some(GUESS)),
-            anomaly("sent", Some(Excuse::Declared)),
+            anomaly("sent", Some(Doubt::Rows)),
+            anomaly("sent", Some(Doubt::Recorded)),
         ]
     }
     let run = &Literal { known: vec!["known"], ..Literal::default() };
@@ -127,11 +128,11 @@ fn an_excuse_or_a_known_failure_hides_no_other_anomaly() {
 }
 
 #[test]
-fn a_costly_excuse_replaces_a_failure_and_a_doubt() {
-    let find = |_: &Look<'_>| Ok(vec![anomaly("paid", None), anomaly("sent", Some(GUESS))]);
-    let check = Given { find, costly_excuse: Some(Excuse::Cancelled("DELETE /orders".into())) };
+fn a_further_run_may_turn_a_failure_into_a_doubt() {
+    let find = |_: &Look<'_>| Ok(vec![anomaly("paid", None), anomaly("sent", Some(Doubt::Rows))]);
+    let check = Given { find, costly_doubt: Some(Doubt::Missing) };
     let mut driver = Driver::with_checks(vec![(Stage::Work, Box::new(check))]);
-    assert_eq!(verdict(&mut driver, Stage::Work, &Literal::default()), "notes: paid, notes: sent");
+    assert_eq!(verdict(&mut driver, Stage::Work, &Literal::default()), "asks: paid, asks: sent");
 }
 
 #[test]
@@ -185,12 +186,12 @@ fn a_late_look_returns_all_failures_and_takes_no_doubt_back() {
         Stage::Effects,
         &[|look| match look.moment {
             Moment::Late { .. } => Ok(vec![anomaly("paid", None), anomaly("sent", None)]),
-            _ => Ok(vec![anomaly("paid", Some(GUESS))]),
+            _ => Ok(vec![anomaly("paid", Some(Doubt::Rows))]),
         }],
     );
     assert_eq!(verdict(&mut driver, Stage::Effects, run), "asks: paid");
     let late = driver.check_at(Stage::Effects, run, Moment::Late { from_ns: 0 }).unwrap();
-    assert_eq!((late.len(), driver.excused().count()), (2, 1));
+    assert_eq!((late.len(), driver.doubts().count()), (2, 1));
     assert!(run.waits.take().is_empty());
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use holdover_standin::Fate;
 
-use super::{Literal, has_own_seed, stand_in_driver, verdict, with_row};
+use super::{Literal, final_verdict, has_own_seed, stand_in_driver, verdict, with_row};
 use crate::History;
 use crate::check::{DefaultRule, Driver, Moment, Setup, Stage};
 use crate::testing::Link::{self, LosesRequest, LosesResponse, Works};
@@ -81,25 +81,25 @@ fn a_missing_charge_fails_unless_it_comes_in_time() {
 fn a_recorded_failure_is_examined_again_after_skipped_time() {
     let recorded = Literal::new(&paid(), &[&order(&[LosesRequest], Some("failed"))]);
     let mut driver = stand_in_driver();
-    assert_eq!(verdict(&mut driver, Stage::Work, &recorded), "notes: work-finishes");
+    assert_eq!(verdict(&mut driver, Stage::Work, &recorded), "recorded");
     assert!(driver.postponed_failure(&recorded).is_none());
     let silent = Literal::new(&paid(), &[&order(&[LosesRequest], None)]);
     assert!(driver.postponed_failure(&silent).is_some());
 }
 
 #[test]
-fn a_row_that_waits_for_a_person_excuses_its_effect() {
+fn a_row_that_waits_for_a_person_owes_no_effect() {
     let waiting =
         with_row("state", "review", |script| script.request("POST /orders mug", Works, |_| ""));
     let run = Literal::new(&paid(), &[&waiting]);
     let mut driver = stand_in_driver();
-    assert_eq!(verdict(&mut driver, Stage::Work, &run), "notes: work-finishes");
+    assert_eq!(verdict(&mut driver, Stage::Work, &run), "recorded");
     assert_eq!(run.reads.get(), 1);
     assert!(driver.postponed_failure(&run).is_none());
 }
 
 #[test]
-fn a_row_that_waits_for_a_person_excuses_no_other_job() {
+fn a_row_that_waits_for_a_person_covers_no_other_job() {
     let ships = |states: [&str; 2], sent: &[u32]| {
         let table = format!("orders: number state, 701 {}, 702 {}", states[0], states[1]);
         Arc::new(run(&[&table], |script| {
@@ -119,14 +119,11 @@ fn a_row_that_waits_for_a_person_excuses_no_other_job() {
         }))
     };
     let after = |states, sent| {
-        judge(
-            Stage::Work,
-            &Literal::new(&ships(["shipped"; 2], &[701, 702]), &[&ships(states, sent)]),
-        )
+        final_verdict(&Literal::new(&ships(["shipped"; 2], &[701, 702]), &[&ships(states, sent)]))
     };
-    assert_eq!(after(["review", "shipped"], &[702]), "notes: work-finishes");
-    assert_eq!(after(["review", "review"], &[]), "notes: work-finishes");
-    assert_eq!(after(["review", "shipped"], &[]), "fails: work-finishes");
+    assert_eq!(after(["review", "shipped"], &[702]), "");
+    assert_eq!(after(["review", "review"], &[]), "");
+    assert_eq!(after(["review", "shipped"], &[]), "review");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use holdover_standin::Route;
 
-use super::{Literal, stand_in_driver, verdict};
+use super::{Literal, final_verdict, verdict};
 use crate::History;
 use crate::check::{Driver, Setup, Stage};
 use crate::testing::Link::{self, LosesRequest, LosesResponse, Works};
@@ -37,21 +37,12 @@ fn jobs(mails: [Option<Link>; 2]) -> Arc<History> {
 }
 
 #[test]
-fn the_recorded_failure_of_a_job_excuses_only_the_write_with_its_mark() {
+fn a_missing_write_fails_only_if_no_job_has_recorded_a_failure() {
     let usual = jobs([Some(Works); 2]);
-    let verdicts = [
-        [Some(LosesRequest), Some(Works)],
-        [Some(LosesRequest), Some(LosesRequest)],
-        [Some(LosesRequest), None],
-        [Some(LosesResponse), None],
-    ]
-    .map(|mails| {
-        verdict(&mut stand_in_driver(), Stage::Work, &Literal::new(&usual, &[&jobs(mails)]))
-    });
-    assert_eq!(
-        verdicts,
-        ["notes", "notes", "fails", "fails"].map(|kind| format!("{kind}: work-finishes"))
-    );
+    let verdicts =
+        [[Some(LosesRequest), Some(Works)], [Some(LosesResponse), None], [Some(Works), None]]
+            .map(|mails| final_verdict(&Literal::new(&usual, &[&jobs(mails)])));
+    assert_eq!(verdicts, ["review", "review", "fails: work-finishes"]);
 }
 
 #[test]

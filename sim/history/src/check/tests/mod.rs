@@ -29,9 +29,10 @@ use std::time::Duration;
 use holdover_events::clock_range::ClockRange;
 
 use super::{
-    Anomaly, Complaint, DefaultRule, Driver, Excuse, Halt, Output, PartialOutput, Place, ReadRows,
-    Reference, References, Run, Seed, Settings, Setup, Stage, Status,
+    Anomaly, Complaint, DefaultRule, Driver, Ending, Halt, Output, PartialOutput, Place, ReadRows,
+    Reference, References, Run, Seed, Settings, Setup, Stage, Status, Visibility,
 };
+use crate::rules::Doubt;
 use crate::rules::cleanup::Cleanup;
 use crate::testing::{Script, run};
 use crate::{Baseline, Bound, History, comparison};
@@ -150,12 +151,12 @@ impl Run for Literal {
         Ok(Output { text: self.current(&self.outputs)?.into(), clocks: clocks() })
     }
 
-    /// Each word of the output is a broken rule. With a final `?`, a guess about the first write excuses it.
+    /// Each word of the output is a broken rule. With a final `?`, it has a doubt about the first write.
     fn inspect(&self) -> Result<Vec<Complaint>, Halt> {
         let rules = self.current(&self.outputs)?.split_whitespace();
         let complaints = rules.map(|word| {
             let write = || self.history().writes[0].clone().into();
-            let guess = word.ends_with('?').then(|| (crate::rules::Doubt::OtherCall, write()));
+            let guess = word.ends_with('?').then(|| (Doubt::OtherCall, write()));
             Complaint {
                 rule: word.trim_end_matches('?').into(),
                 explanation: String::new(),
@@ -241,20 +242,42 @@ fn stand_in_driver() -> Driver {
     Driver::new(Setup { stand_in_rules: DefaultRule::ALL.into(), ..Setup::default() })
 }
 
-/// The failure of a stage, or else its doubts, notes and unjudged rules. Empty if it passes.
+/// The failure of a stage, or else its doubts and unjudged rules. Empty if it passes.
 fn verdict(driver: &mut Driver, stage: Stage, run: &Literal) -> String {
     match driver.check(stage, run) {
         Err(halt) => return format!("halts: {halt:?}"),
         Ok(Some(failure)) => return format!("fails: {}", failure.rule.name()),
         Ok(None) => {}
     }
-    let excused = driver.excused().map(|excused| {
-        let kind = if let Excuse::Guess(_) = excused.excuse { "asks" } else { "notes" };
-        format!("{kind}: {}", excused.anomaly.rule.name())
+    let doubts = driver.doubts().map(|anomaly| match anomaly.doubt {
+        Some(Doubt::Recorded) => "recorded".into(),
+        _ => format!("asks: {}", anomaly.rule.name()),
     });
     let unjudged = driver.judged_rules().into_iter().filter(|(_, is_judged)| !is_judged);
     let unjudged = unjudged.map(|(rule, _)| format!("unjudged: {}", rule.name()));
-    excused.chain(unjudged).collect::<Vec<_>>().join(", ")
+    let mut all: Vec<_> = doubts.chain(unjudged).collect();
+    all.dedup();
+    all.join(", ")
+}
+
+/// The verdict of all stores' checks and of the comparison of outcomes: a failure, `review`, or nothing for a pass.
+fn final_verdict(run: &Literal) -> String {
+    let stand_in_rules = DefaultRule::ALL.into();
+    let mut driver = Driver::new(Setup {
+        stand_in_rules,
+        has_stores: true,
+        has_state: true,
+        ..Setup::default()
+    });
+    for stage in [Stage::Effects, Stage::Work, Stage::State] {
+        let verdict = verdict(&mut driver, stage, run);
+        if verdict.starts_with("fails") {
+            return verdict;
+        }
+    }
+    let ending = Ending { run, settled: Some(run.history()), has_looked_ahead: false, race: None };
+    let has_doubt = driver.doubts().any(|anomaly| anomaly.visibility(run) != Visibility::Whole);
+    if has_doubt || !ending.outcomes().is_empty() { "review".into() } else { String::new() }
 }
 
 fn has_own_seed(reference: Reference<'_>) -> bool {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Literal, verdict};
+use super::{Literal, final_verdict, verdict};
 use crate::check::{Driver, Reference, Setup, Stage};
 use crate::testing::Link::Works;
 use crate::testing::run;
@@ -153,18 +153,12 @@ fn the_rows_that_all_references_have_are_compared() {
 }
 
 #[test]
-fn a_row_that_an_unseen_order_may_lack_is_only_a_doubt() {
-    assert_eq!(AUCTION.judge("1 cyd 30"), "asks: same-data");
-    let exact = Literal { is_exact: true, ..AUCTION.literal("1 cyd 30") };
-    assert_eq!(judge(&exact), "fails: same-data");
-}
-
-#[test]
-fn a_row_that_time_removes_is_no_doubt() {
+fn a_row_that_an_unseen_order_may_lack_needs_review_unless_time_removes_it() {
+    assert_eq!(final_verdict(&AUCTION.literal("1 cyd 30")), "review");
     let is_prolonged = |reference: Reference<'_>| matches!(reference, Reference::Prolonged);
     let expired = AUCTION.history("1 cyd 30");
     assert_eq!(
-        judge(&AUCTION.literal("1 cyd 30").with_reference(is_prolonged, Some(&expired))),
+        final_verdict(&AUCTION.literal("1 cyd 30").with_reference(is_prolonged, Some(&expired))),
         ""
     );
 }
@@ -179,38 +173,4 @@ fn a_log_whose_entries_repeat_is_left_out() {
 fn what_is_left_out_is_named() {
     assert_eq!(QUEUE.omissions(), ("revision".into(), false));
     assert_eq!(AUCTION.omissions(), (String::new(), true));
-}
-
-#[test]
-fn a_failure_settles_the_doubt_about_its_own_absent_row() {
-    let side = |bids: &[&str], failed: &str| {
-        let state = |client: &str| if client == failed { "failed" } else { "done" };
-        let orders = CLIENTS.map(|client| format!(", {client} {}", state(client))).concat();
-        let rows: Vec<_> = bids.iter().map(|client| format!(", {client} 20")).collect();
-        let tables = [
-            format!("orders: owner state{orders}"),
-            format!("bids: owner amount{}", rows.concat()),
-        ];
-        Arc::new(run(&[&tables[0], &tables[1]], |script| {
-            for client in CLIENTS {
-                script.request(&format!("POST /orders {client}"), Works, |script| {
-                    if bids.contains(&client) {
-                        script.sql("web", &format!("INSERT bids | owner={client} 20"), 1);
-                    }
-                    script.sql(
-                        "web",
-                        &format!("INSERT orders | owner={client} {}", state(client)),
-                        1,
-                    );
-                    ""
-                });
-            }
-        }))
-    };
-    let doubts = ["bob", "ann"].map(|failed| {
-        let own = side(&["cyd"], failed);
-        let baseline = Baseline::learn(vec![side(&CLIENTS, ""), side(&CLIENTS[1..], "")]).into();
-        judge(&Literal { baseline, ..Literal::new(&own, &[&own]) }).contains("asks: same-data")
-    });
-    assert_eq!(doubts, [false, true]);
 }

@@ -99,15 +99,14 @@ fn only_bookkeeping_may_differ() {
 }
 
 #[test]
-fn a_failure_excuses_only_its_own_missing_work() {
+fn missing_work_fails_unless_the_run_has_recorded_something_in_its_place() {
     let usual = r#"GET /a={"state":"done","cents":30}"#;
     assert_verdicts(&[
         (usual, r#"GET /a={"state":"pending","cents":0}"#, 0, "fails: work-finishes"),
-        (usual, r#"GET /a={"state":"failed","cents":0}"#, 0, "notes: work-finishes"),
+        (usual, r#"GET /a={"state":"failed","cents":0}"#, 0, "recorded"),
         (usual, r#"GET /a={"state":"retrying","cents":0}"#, 0, "asks: work-finishes"),
-        (usual, r#"GET /a={"state":"failed","cents":60}"#, 2, "fails: same-data"),
         ("GET /a=70", "GET /a=40;last!=error", 2, "fails: same-data"),
-        ("item:1=done;item:2=done", "item:1=failed;item:2=pending", 0, "fails: work-finishes"),
+        ("item:1=done;item:2=done", "item:1=failed;item:2=pending", 0, "recorded"),
     ]);
 }
 
@@ -305,11 +304,11 @@ fn a_clients_own_retry_of_the_same_request_may_leave_no_second_copy() {
         (keyed, "audit:ID=mug", true, "asks: same-data"),
         (keyed, "access:ID=/orders", true, "asks: same-data"),
         (keyed, "/data/ID.csv=mug", true, "asks: same-data"),
-        (keyed, "/data/ID.csv=mug", false, "notes: same-data"),
+        (keyed, "/data/ID.csv=mug", false, "recorded"),
         ("PUT /orders/7 mug", "order:ID=mug", true, "fails: same-data"),
         ("PUT /orders/7 mug", "order:7=mug", true, ""),
         ("PUT /orders/7 mug", "/data/ID.csv=mug", true, "asks: same-data"),
-        (DEPOSIT, "order:ID=mug", true, "notes: same-data"),
+        (DEPOSIT, "order:ID=mug", true, "recorded"),
     ] {
         let attempts = |records: &str, links: &[Link]| {
             ending(records, |script| {

@@ -220,7 +220,7 @@ fn the_retry_settles_the_doubt_about_a_row_that_lags() {
 }
 
 #[test]
-fn the_rest_of_a_failed_attempt_is_a_note_unless_it_has_an_amount() {
+fn the_rest_of_a_failed_attempt_is_no_failure_unless_it_has_an_amount() {
     let insert = "INSERT intents | mug";
     let after_rest = |row: &str, rest: &str| {
         let table = |rows: &[&str]| [&["intents: item value"], rows].concat().join(", ");
@@ -235,7 +235,7 @@ fn the_rest_of_a_failed_attempt_is_a_note_unless_it_has_an_amount() {
         };
         shop.verdict((&[insert], &[&table(&[rest])]), (&steps, &[&left]), "200")
     };
-    assert_eq!(after_rest("mug done", "mug NULL"), "notes: same-data");
+    assert_eq!(after_rest("mug done", "mug NULL"), "recorded");
     assert_eq!(after_rest("mug 500", "mug 500"), "fails: same-data");
 }
 

@@ -117,7 +117,7 @@ fn both_requests_must_be_about_the_row_and_its_column() {
 }
 
 #[test]
-fn a_failure_that_replaces_a_finished_result_is_no_excuse() {
+fn a_failure_must_not_replace_a_finished_result() {
     for is_row in [true, false] {
         let job = |states: &[&str]| -> Arc<History> {
             let write = |script: &mut Script| {
@@ -148,7 +148,7 @@ fn a_failure_that_replaces_a_finished_result_is_no_excuse() {
         };
         let verdict = |states| judged(&Literal::new(&job(&["done"]), &[&job(states)]));
         assert_eq!(verdict(&["done", "failed"][..]), FAILS, "{is_row}");
-        assert!(verdict(&["failed"]).starts_with("note"), "{is_row}: {}", verdict(&["failed"]));
+        assert!(verdict(&["failed"]).starts_with("recorded"), "{is_row}: {}", verdict(&["failed"]));
         assert_eq!(verdict(&["failed", "done"]), "", "{is_row}");
     }
 }

@@ -1,8 +1,8 @@
-//! Rows that say that their work was given up, and what that excuses.
+//! Rows that say that their work was given up, and what that covers.
 
 use std::sync::Arc;
 
-use super::{Literal, verdict};
+use super::{Literal, final_verdict, verdict};
 use crate::History;
 use crate::check::{DefaultRule, Driver, Moment, Setup, Stage};
 use crate::testing::Link::{LosesRequest, Works};
@@ -50,19 +50,17 @@ fn driver() -> Driver {
     Driver::new(Setup { stand_in_rules, has_stores: true, ..Setup::default() })
 }
 
-/// The failure, or else whether there is a doubt.
 fn judge(usual: &[&[&str]], own: &[&[&str]]) -> String {
-    let all = verdict(&mut driver(), Stage::Work, &Literal::new(&orders(usual), &[&orders(own)]));
-    all.split(", ").filter(|part| !part.starts_with("notes")).collect::<Vec<_>>().join(", ")
+    final_verdict(&Literal::new(&orders(usual), &[&orders(own)]))
 }
 
 const SHIP: &[&str] = &["/shipments", "shipped"];
 
 #[test]
-fn a_state_that_no_reference_has_is_a_doubt_unless_it_is_declared_or_assumed() {
+fn a_state_that_no_reference_has_needs_review_unless_it_is_declared() {
     let ends_in = |state| judge(&[SHIP], &[&["!/shipments", state]]);
-    assert_eq!(ends_in("retrying"), "asks: work-finishes");
-    assert_eq!(["failed", "ERROR", "dead", "declined", "review"].map(ends_in), [""; 5]);
+    assert_eq!(["retrying", "failed", "ERROR", "dead"].map(ends_in), ["review"; 4]);
+    assert_eq!(["declined", "review"].map(ends_in), [""; 2]);
 }
 
 #[test]
@@ -128,7 +126,7 @@ fn an_error_in_an_ignored_column_is_a_doubt_if_the_row_says_that_the_work_is_don
 fn a_state_that_leaves_the_outcome_of_an_effect_open_is_a_doubt() {
     let ends_in = |state| judge(&[SHIP], &[&["/shipments", state]]);
     for state in ["needs_review", "UNKNOWN"] {
-        assert!(ends_in(state).starts_with("asks: effect-recorded"), "{}", ends_in(state));
+        assert_eq!(ends_in(state), "review");
     }
     assert_eq!(
         ["failed", "cancelled", "cancelled_by_operator"].map(ends_in),
@@ -137,16 +135,13 @@ fn a_state_that_leaves_the_outcome_of_an_effect_open_is_a_doubt() {
 }
 
 #[test]
-fn a_failed_row_excuses_only_its_own_job() {
-    let failed = &["!/shipments", "failed"][..];
+fn a_declared_state_covers_only_its_own_job() {
+    let failed = &["!/shipments", "declined"][..];
     assert_eq!(judge(&[SHIP, SHIP], &[failed, SHIP]), "");
     assert_eq!(judge(&[SHIP, SHIP], &[failed, failed]), "");
-    assert_eq!(judge(&[SHIP, SHIP], &[failed, &[]]), "fails: work-finishes");
-    assert_eq!(judge(&[SHIP, SHIP], &[failed, &["shipped"]]), "fails: work-finishes");
-    assert_eq!(
-        judge(&[SHIP, SHIP], &[failed, &["!/shipments", "retrying"]]),
-        "asks: work-finishes"
-    );
+    for other in [&[][..], &["shipped"], &["!/shipments", "retrying"]] {
+        assert_eq!(judge(&[SHIP, SHIP], &[failed, other]), "review", "{other:?}");
+    }
 }
 
 #[test]
@@ -156,29 +151,17 @@ fn no_state_of_failure_excuses_a_charge_without_its_refund() {
         let kept = ["/charges", "charged", "!/shipments", state];
         assert_eq!(judge(&[usual], &[&kept]), "fails: effect-recorded", "{state}");
         let refunded = ["/charges", "charged", "!/shipments", "/refunds", state];
-        assert_eq!(judge(&[usual], &[&refunded]), "", "{state}");
+        assert_eq!(judge(&[usual], &[&refunded]), "review", "{state}");
     }
-    assert_eq!(judge(&[usual], &[&["!/charges", "failed"]]), "");
+    assert_eq!(judge(&[usual], &[&["!/charges", "declined"]]), "");
 }
 
 #[test]
-fn an_effect_without_money_before_a_failure_is_a_doubt() {
+fn an_effect_without_money_before_a_failure_needs_review() {
     let usual = &["/notices", "notified", "/shipments", "shipped"][..];
-    let own = ["/notices", "notified", "!/shipments", "failed"];
-    assert_eq!(judge(&[usual], &[&own]), "asks: effect-recorded");
-}
-
-#[test]
-fn work_that_finishes_in_skipped_time_withdraws_its_doubt() {
-    let stuck = orders(&[&["!/shipments", "retrying"]]);
-    let finished = orders(&[&["!/shipments", "retrying", "/shipments", "shipped"]]);
-    let doubt_count = |later: &Arc<History>| {
-        let mut driver = driver();
-        verdict(&mut driver, Stage::Work, &Literal::new(&orders(&[SHIP]), &[&stuck]));
-        driver.review_doubts(&Literal::new(&orders(&[SHIP]), &[later]));
-        driver.excused().filter(|excused| excused.anomaly.is_suspect()).count()
-    };
-    assert_eq!([&stuck, &finished].map(doubt_count), [1, 0]);
+    for state in ["failed", "declined"] {
+        assert_eq!(judge(&[usual], &[&["/notices", "notified", "!/shipments", state]]), "review");
+    }
 }
 
 #[test]

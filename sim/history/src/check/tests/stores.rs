@@ -1,6 +1,6 @@
 //! Two seeded properties of a shop whose worker stores a label for each order, or adds to a total:
 //!
-//! * An unrelated failed job never turns a failure into a pass.
+//! * An unrelated job with a declared state never turns a failure into a pass.
 //! * A bug has the same verdict in each kind of store.
 
 use std::sync::Arc;
@@ -8,9 +8,9 @@ use std::sync::Arc;
 use fastrand::Rng;
 
 use super::records::record;
-use super::{Literal, verdict};
+use super::{Literal, final_verdict};
 use crate::History;
-use crate::check::{DefaultRule, Driver, Reference, Setup, Stage};
+use crate::check::Reference;
 use crate::state::State;
 use crate::testing::Link::Works;
 use crate::testing::{Script, run};
@@ -184,11 +184,14 @@ impl Shop {
                 jobs().for_each(|(id, fate)| self.job(script, id, fate));
             }
         });
+        for leaf in records.iter_mut().flat_map(|record| &mut record.leaves) {
+            leaf.is_declared = leaf.value == "declined";
+        }
         run.state = Some(State::new(records, 1_767_225_600, &[]));
         run.into()
     }
 
-    /// The first failure or doubt if the orders at these places have these fates. Empty for a pass.
+    /// The verdict if the orders at these places have these fates. Empty for a pass.
     fn verdict(&self, changes: &[(usize, Fate)]) -> String {
         let mut fates = vec![Fate::Done; self.ids.len()];
         let usual = self.history(&fates);
@@ -208,18 +211,7 @@ impl Shop {
             };
             run = run.with_reference(is_experiment, Some(&without));
         }
-        let stand_in_rules = DefaultRule::ALL.into();
-        let mut driver = Driver::new(Setup {
-            stand_in_rules,
-            has_stores: true,
-            has_state: true,
-            ..Setup::default()
-        });
-        let mut result = verdict(&mut driver, Stage::Work, &run);
-        if !result.starts_with("fails") {
-            result = verdict(&mut driver, Stage::State, &run);
-        }
-        result.split(", ").find(|part| !part.starts_with("notes")).unwrap_or_default().into()
+        final_verdict(&run)
     }
 }
 
@@ -252,12 +244,12 @@ fn an_unrelated_failed_job_never_turns_a_failure_into_a_pass() {
         let bug = (places[0], bugs[rng.usize(..if labels == Store::StandIn { 2 } else { 3 })]);
         // A total that keeps the failed amount looks like one that has another twice.
         let may_keep_label = labels != Store::StandIn && form != Form::Total;
-        let failed = (
-            places[1],
-            Fate::Ends(["failed", "dead"][rng.usize(..2)], may_keep_label && rng.bool()),
-        );
+        let failed = (places[1], Fate::Ends("declined", may_keep_label && rng.bool()));
         let case = format!("seed {seed}: {bug:?} beside {failed:?} in {shop:?}");
-        assert_eq!(shop.verdict(&[failed]), "", "{case}");
+        // A total, a text or an answer that lacks the failed share is a difference of its own.
+        let is_whole = form == Form::Label && labels != Store::Reads
+            || failed.1 == Fate::Ends("declined", true);
+        assert_eq!(shop.verdict(&[failed]), if is_whole { "" } else { "review" }, "{case}");
         let alone = shop.verdict(&[bug]);
         assert!(alone.starts_with("fails"), "{case}");
         assert_ne!(shop.verdict(&[bug, failed]), "", "{case}");
@@ -275,19 +267,11 @@ fn a_bug_has_the_same_verdict_in_each_kind_of_store() {
             (&[(place, Fate::Lost)], "fails: work-finishes"),
             (&[(place, Fate::Stuck)], "fails: work-finishes"),
             (&[(place, Fate::Doubled)], "fails: same-data"),
-            (&[(place, Fate::Ends("retrying", false))], "asks: work-finishes"),
-            (&[failed], ""),
-            (&[(place, Fate::Stuck), failed], "fails: work-finishes"),
+            (&[(place, Fate::Ends("retrying", false))], "review"),
+            (&[failed], "review"),
+            (&[(place, Fate::Stuck), failed], "review"),
         ];
-        let lost = &[(place, Fate::Lost), failed][..];
-        let doubled = &[(place, Fate::Doubled), failed][..];
-        let beside_failure = match form {
-            Form::Label | Form::Text => {
-                [(lost, "fails: work-finishes"), (doubled, "fails: same-data")]
-            }
-            Form::Total => [(lost, "asks: work-finishes"), (doubled, "asks: same-data")],
-        };
-        for (changes, expected) in cases.into_iter().chain(beside_failure) {
+        for (changes, expected) in cases {
             for store in DATA_STORES {
                 let shop = Shop { states: store, labels: store, ..shop.clone() };
                 assert_eq!(shop.verdict(changes), expected, "seed {seed}: {changes:?} in {shop:?}");

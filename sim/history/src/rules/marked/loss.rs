@@ -1,19 +1,16 @@
 //! The writes that successful calls have not made.
 //!
-//! A write is lost if [the judge](crate::rules::missing) does not assign it to a call that has stopped, no other write
+//! A write is lost if it neither belongs to a call that has stopped nor depends on one, no other write
 //! has taken its place, and no other order of the calls explains it. The writes of jobs are left to `work-finishes`.
 //!
 //! For example, `c1` fails, and `c2` succeeds without its mail. A reference without `c1` has that mail, so it is lost.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
-
-use holdover_standin::{Role, Write};
 
 use super::{Call, Comparison, Experiments, Mark, intent};
 use crate::outside::OutsideWrite;
 use crate::rules::Doubt;
-use crate::rules::missing::Cover;
-use crate::rules::missing::calls::{self, CallWork};
 use crate::text::group;
 
 /// A write of the reference that a successful call has not made.
@@ -22,8 +19,14 @@ pub struct Loss<'a> {
     pub call: usize,
     /// The write.
     pub write: &'a OutsideWrite,
-    /// The guess that would excuse it.
+    /// `None` if it is certain.
     pub doubt: Option<Doubt>,
+}
+
+/// The intents of one call in the reference.
+struct CallWork {
+    intents: Vec<String>,
+    has_stopped: bool,
 }
 
 impl<'a, M: Mark> Comparison<'a, M> {
@@ -85,12 +88,7 @@ impl<'a, M: Mark> Comparison<'a, M> {
         let mut unusual: Vec<_> =
             self.landed().filter(|write| self.causes(write).next().is_none()).collect();
         let mut losses = Vec::new();
-        for (missing, cover) in self.covers(experiments) {
-            let mut doubt = match cover {
-                Cover::Own => continue,
-                Cover::Doubtful => Some(Doubt::OtherCall),
-                Cover::None => None,
-            };
+        for (missing, mut doubt) in self.lost_intents(experiments) {
             let alike: Vec<_> =
                 self.owed().filter(|(_, write)| intent::<M>(write) == missing).collect();
             let Some(&(call, write)) = alike.first() else { continue };
@@ -118,55 +116,56 @@ impl<'a, M: Mark> Comparison<'a, M> {
         losses
     }
 
-    /// The intent and the cover of each missing write.
-    fn covers(&self, experiments: &dyn Experiments<M>) -> Vec<(String, Cover)> {
+    /// The intent of each missing write that no stopped call accounts for, with its doubt.
+    ///
+    /// A call may depend on any state that an earlier one has left. A reference without the stopped calls shows whether it does.
+    fn lost_intents(&self, experiments: &dyn Experiments<M>) -> Vec<(String, Option<Doubt>)> {
         let has_open_job = self.has_open_job();
         let works = self.calls.iter().map(|call| CallWork {
-            mark: call.mark.to_string(),
-            writes: call.expected().map(reduced::<M>).collect(),
+            intents: call.expected().map(intent::<M>).collect(),
             has_stopped: !call.has_succeeded || call.is_deferred && has_open_job,
         });
-        let without = |stopped: &[usize]| {
+        let works: Vec<_> = works.collect();
+        let first_stopped = works.iter().position(|work| work.has_stopped);
+        let without_stopped = LazyCell::new(|| {
             // A call that the reference refuses may succeed without the others.
-            let calls = self.calls.iter().enumerate();
-            let kept = calls.filter(|(at, call)| !stopped.contains(at) || !call.usually_succeeds);
-            let order: Vec<_> = kept.map(|(_, call)| call.mark).collect();
+            let calls = self.calls.iter().zip(&works);
+            let kept = calls.filter(|(call, work)| !work.has_stopped || !call.usually_succeeds);
+            let order: Vec<_> = kept.map(|(call, _)| call.mark).collect();
             let calls = self.course(&order, experiments)?;
-            Some(calls.iter().flat_map(Call::expected).map(reduced::<M>).collect())
-        };
-        let mut works: Vec<_> = works.collect();
-        let mut landed: Vec<_> = self.landed().map(reduced::<M>).collect();
-        self.remove_writes_of_stopped_calls(&mut landed, &mut works);
-        calls::covers(landed, &works, without)
-    }
-
-    /// Removes each write that no other call can have made from the run and from a stopped call, so that it cannot stand
-    /// for an equal one that is lost. A call makes no write before it begins.
-    fn remove_writes_of_stopped_calls(
-        &self,
-        landed: &mut Vec<OutsideWrite>,
-        works: &mut [CallWork],
-    ) {
-        let owners = self.calls.iter().zip(&*works).filter(|(_, work)| !work.has_stopped);
-        let owed = owners.flat_map(|(call, work)| {
-            work.writes.iter().map(|write| (write.route().to_owned(), call.started_ns))
+            Some(calls.iter().flat_map(Call::expected).map(intent::<M>).collect::<Vec<_>>())
         });
-        let mut owed: Vec<_> = owed.collect();
-        landed.retain(|write| {
-            let is_owed = |(route, started_ns): &(String, u64)| {
-                route == write.route() && *started_ns <= write.at_ns
-            };
-            if let Some(place) = owed.iter().position(is_owed) {
-                owed.remove(place);
-                return true;
-            }
-            let mut stopped = works.iter_mut().filter(|work| work.has_stopped);
-            let removed = stopped.find_map(|work| {
-                let place = work.writes.iter().position(|usual| usual.route() == write.route())?;
-                Some(work.writes.remove(place))
+        let mut unmade: Vec<_> = works.iter().map(|work| work.intents.clone()).collect();
+        let mut made = Vec::new();
+        for write in self.landed() {
+            // A call makes no write before it begins, so a stopped call's write cannot stand for a later one that is lost.
+            let own = intent::<M>(write);
+            let maker = (0..works.len()).find_map(|call| {
+                let can_make =
+                    !works[call].has_stopped && self.calls[call].started_ns <= write.at_ns;
+                Some((call, unmade[call].iter().position(|usual| can_make && *usual == own)?))
             });
-            removed.is_none()
-        });
+            if let Some((call, place)) = maker {
+                made.push(unmade[call].remove(place));
+            }
+        }
+        let mut lost = Vec::new();
+        for (call, intents) in
+            unmade.into_iter().enumerate().filter(|(call, _)| !works[*call].has_stopped)
+        {
+            for missing in intents {
+                let count = |all: &[String]| all.iter().filter(|other| **other == missing).count();
+                match first_stopped.map(|first| (first, without_stopped.as_deref())) {
+                    Some((_, Some(without))) if count(without) <= count(&made) => continue,
+                    Some((first, None)) if first < call => {
+                        lost.push((missing.clone(), Some(Doubt::OtherCall)))
+                    }
+                    _ => lost.push((missing.clone(), None)),
+                }
+                made.push(missing);
+            }
+        }
+        lost
     }
 }
 
@@ -174,12 +173,4 @@ impl<'a, M: Mark> Comparison<'a, M> {
 fn absorbs<M: Mark>(batch: &OutsideWrite, write: &OutsideWrite) -> bool {
     let marks = M::all_of(write);
     batch.route() == write.route() && !marks.is_empty() && marks.is_subset(&M::all_of(batch))
-}
-
-/// An effect without data, whose route is the intent of a write.
-fn reduced<M: Mark>(original: &OutsideWrite) -> OutsideWrite {
-    let write =
-        Write { role: Role::Effect, parameters: [].into(), object: None, ..original.write.clone() };
-    let row = vec![(intent::<M>(original), String::new())];
-    OutsideWrite { write, row, call: None, ..original.clone() }
 }

@@ -430,7 +430,7 @@ impl<'a> RaceJudge<'a> {
     }
 
     fn gap(&self, run: &History, order: &History) -> Option<Gap> {
-        let mut tables = differences(run, order, &self.layout, self.baseline)?;
+        let mut tables = differences(run, order, &self.layout)?;
         let is_aside = |table: &TableDifference| is_log(order, &table.role, &table.path);
         let mut routes = Vec::new();
         let mut objects = Vec::new();

@@ -9,13 +9,72 @@ use serde_json::Value;
 
 use super::{RowBreach, RowViolation};
 use crate::baseline::Baseline;
+use crate::changes::{Version, key_of};
 use crate::history::History;
 use crate::operation::HostKind;
 use crate::rows::mask::TableId;
-use crate::rows::{RowWrite, layout};
-use crate::rules::doubled::is_off_by;
-use crate::rules::numbers::are_equal;
+use crate::rows::{Fields, RowDifference, RowWrite, TableDifference, kinds, layout};
 use crate::text::{Words, body_of};
+
+/// The difference of two decimal amounts is not exact in binary.
+const ROUNDING_MAX: f64 = 1e-6;
+
+pub(crate) fn are_equal(number: f64, other: f64) -> bool {
+    (number - other).abs() < ROUNDING_MAX
+}
+
+/// Whether two numbers differ by an amount, at most this many times. A difference that is no more than the number of
+/// repetitions may only count them.
+pub(crate) fn is_off_by(
+    [own, usual]: [f64; 2],
+    repetitions: usize,
+    is_amount: impl Fn(f64) -> bool,
+) -> bool {
+    let excess = (own - usual).abs();
+    let repetitions = u32::try_from(repetitions).unwrap_or(u32::MAX);
+    excess > f64::from(repetitions)
+        && (1..=repetitions).any(|count| is_amount(excess / f64::from(count)))
+}
+
+/// Whether the log shows that a number of a row is off by further steps of an amount that a client has sent.
+///
+/// It counts only if the reference makes that step too, and never the opposite one. Otherwise failed work may have taken
+/// its own amount back.
+pub(super) fn is_added_again(
+    row: &RowDifference,
+    table: &TableDifference,
+    runs: [&History; 2],
+) -> bool {
+    row.columns.iter().any(|column| {
+        let [Some(own), Some(usual)] =
+            row.values_of(column).map(|value| value?.parse::<f64>().ok())
+        else {
+            return false;
+        };
+        let own_steps = steps(row.own.as_ref(), column, table, runs[0]);
+        let usual_steps = steps(row.usual.as_ref(), column, table, runs[1]);
+        let count = |steps: &[f64], step: f64| {
+            steps.iter().filter(|other| are_equal(**other, step)).count()
+        };
+        usual_steps.iter().any(|step| {
+            let repetitions = count(&own_steps, *step).saturating_sub(count(&usual_steps, *step));
+            (own - usual) * step > 0.0
+                && count(&usual_steps, -step) == 0
+                && is_off_by([own, usual], repetitions, |amount| are_equal(amount, step.abs()))
+                && sent(runs[0]).contains(&step.abs().to_string())
+        })
+    })
+}
+
+/// By how much each logged change of a row has moved a number.
+fn steps(row: Option<&Fields>, column: &str, table: &TableDifference, run: &History) -> Vec<f64> {
+    let key = row.map_or_default(key_of);
+    let number =
+        |version: &Option<Version>| version.as_ref()?.get(column)?.first()?.parse::<f64>().ok();
+    let changes = kinds::writes_to(run, table).flat_map(|write| &write.changes);
+    let own = changes.filter(|change| *change.item.primary_key() == key);
+    own.filter_map(|change| Some(number(&change.after)? - number(&change.before)?)).collect()
+}
 
 /// Whether two values [are off by](is_off_by) a whole amount among `sent`, or by the second.
 pub(super) fn is_off_by_amount(
@@ -50,7 +109,7 @@ pub(super) fn has_leaf_off_by_amount(
 }
 
 /// The words in the bodies of the clients' writes and of webhooks, apart from keys. An id of 5 may equal a difference by chance.
-pub(in crate::rules) fn sent(run: &History) -> Words {
+pub(crate) fn sent(run: &History) -> Words {
     let calls = run.operations.iter().filter(|call| {
         call.is_write() && (call.host.kind == HostKind::Client || call.webhook.is_some())
     });

@@ -94,24 +94,6 @@ pub(super) fn is_beside_other_work(
             .any(|other| other.shape != write.shape && !claims.is_of_queue(other))
 }
 
-/// Whether an extra row without an amount describes a failed attempt: it has the status of an error that the run has
-/// seen, or only faults cause any write to its table.
-pub(super) fn logs_failure(
-    row: &RowDifference,
-    table: &TableDifference,
-    [run, reference]: [&History; 2],
-) -> bool {
-    let is_written = |history: &History| {
-        history.row_writes.iter().any(|write| write.goes_to(&table.role, &table.path))
-    };
-    let statuses = run.operations.iter().filter_map(|call| response_status(&call.returned));
-    let mut errors = statuses.filter(|status| *status >= 400).map(|status| status.to_string());
-    let has_error = errors.any(|error| row.differing_fields().any(|(_, value)| value == error));
-    let has_failed_call = run.outcomes.iter().any(|outcome| !outcome.is_confirmed);
-    !has_amount(row, run)
-        && (has_error || has_failed_call && is_written(run) && !is_written(reference))
-}
-
 /// Whether a row differs in a number that is no id, flag, time or status of a response.
 pub(in crate::rules) fn has_amount(row: &RowDifference, history: &History) -> bool {
     let keys = LazyCell::new(|| history.keys());

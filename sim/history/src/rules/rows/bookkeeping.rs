@@ -4,19 +4,16 @@ use holdover_standin::words;
 use memchr::memmem;
 
 use super::claims::Claims;
-use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::Operation;
 use crate::rows::layout::{self, Layout};
 use crate::rows::{RowDifference, TableDifference, has_grown_by, kinds};
-use crate::rules::tally::Tally;
 
 /// The compared tables that differ in anything else. `None` unless the rows of both runs were read.
 pub(in crate::rules) fn differences(
     run: &History,
     reference: &History,
     layout: &Layout,
-    baseline: &Baseline,
 ) -> Option<Vec<TableDifference>> {
     let mut tables = layout::differences(run, reference, layout)?;
     if tables.is_empty() {
@@ -37,7 +34,7 @@ pub(in crate::rules) fn differences(
             row.own.is_none() || row.usual.is_none() || !row.columns.is_empty()
         });
         for row in rows {
-            if is_copy(&row, table, [run, reference], baseline) {
+            if is_copy(&row, table, reference) {
                 table.rows.extend(row.apart());
             } else {
                 table.rows.push(row);
@@ -49,17 +46,10 @@ pub(in crate::rules) fn differences(
 }
 
 /// Whether one work's second copy of a row was taken for a version of the row that another work lacks.
-fn is_copy(
-    row: &RowDifference,
-    table: &TableDifference,
-    sides @ [_, reference]: [&History; 2],
-    baseline: &Baseline,
-) -> bool {
+fn is_copy(row: &RowDifference, table: &TableDifference, reference: &History) -> bool {
     let is_fixed =
         |column: &String| !kinds::writes_to(reference, table).any(|write| write.assigns(column));
-    row.equals_other
-        && row.columns.iter().any(is_fixed)
-        && (row.has_twin || !Tally::of_insertions(table, sides, baseline).further.is_empty())
+    row.equals_other && row.has_twin && row.columns.iter().any(is_fixed)
 }
 
 /// The statements that take the next number of a sequence. A rollback does not return it.

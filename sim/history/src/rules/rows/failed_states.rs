@@ -1,20 +1,42 @@
-//! The values that record a failure, because the user has declared them or because they are assumed to.
+//! The rows that say that their work will not finish.
 
-use crate::rows::{Column, RowDifference};
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::rows::{Column, RowDifference, layout};
 use crate::text::ASSUMED_STATES;
 
 /// Among the declared values of a column, it stands for any but `NULL`.
 pub const ANY_VALUE: &str = "*";
 
-/// The declared or assumed state of failure that a value of a column is.
-fn failed_state<'a>(column: &'a Column, value: &str) -> Option<&'a str> {
-    let mut declared = column.failed_values.iter().map(String::as_str);
-    let assumed = || ASSUMED_STATES.into_iter().find(|state| state.eq_ignore_ascii_case(value));
-    declared.find(|state| *state == value || *state == ANY_VALUE).or_else(assumed)
+fn is_declared_failure(column: &Column, value: &str) -> bool {
+    column.failed_values.iter().any(|state| state == value || state == ANY_VALUE)
 }
 
-/// The column in which a row differs by a state of failure, and that state.
-pub fn failure_of(row: &RowDifference) -> Option<(&str, &str)> {
-    row.differing_fields()
-        .find_map(|(column, value)| Some((column.name.as_str(), failed_state(column, value)?)))
+/// The column in which a row differs by a declared state of failure, or by one such as `failed`.
+pub(super) fn failed_column(row: &RowDifference) -> Option<&str> {
+    let is_assumed = |value: &str| ASSUMED_STATES.iter().any(|one| one.eq_ignore_ascii_case(value));
+    let mut fields = row.differing_fields();
+    let (column, _) =
+        fields.find(|(column, value)| is_declared_failure(column, value) || is_assumed(value))?;
+    Some(&column.name)
+}
+
+/// Whether it waits for a person.
+pub(super) fn waits(row: &RowDifference) -> bool {
+    row.own.iter().flatten().any(|(column, value)| column.waits_with(value.as_ref()))
+}
+
+/// Whether the user has declared its state.
+pub(super) fn is_declared(row: &RowDifference) -> bool {
+    waits(row) || row.differing_fields().any(|(column, value)| is_declared_failure(column, value))
+}
+
+/// Whether it waits, or has failed. A further row that says `error` may only be a line in a log.
+pub(super) fn has_ended(row: &RowDifference) -> bool {
+    waits(row) || row.usual.is_some() && failed_column(row).is_some()
+}
+
+pub(crate) fn has_ended_row(run: &History, reference: &History, baseline: &Baseline) -> bool {
+    let tables = layout::differences(run, reference, &baseline.layout).unwrap_or_default();
+    tables.iter().flat_map(|table| &table.rows).any(has_ended)
 }

@@ -6,26 +6,21 @@
 //! * A write of the reference never happened: `work-finishes`.
 //! * A write happened too often, an older one landed last, or two requests interleaved: `same-data`.
 //!
-//! A difference without such evidence may be another right order of the work, so it only raises a doubt. A
-//! request that its client saw fail may be half done until it is [sent again](super::retries). Before that, only what it
-//! doubles counts in the tables that it writes.
+//! Any other table that differs gets a doubt. A request that its client saw fail may be half done until it is
+//! [sent again](super::retries). Before that, only what it doubles counts in the tables that it writes.
 
 pub mod amounts;
 pub(super) mod annotation;
-mod back_off;
 pub(super) mod bookkeeping;
 pub(super) mod claims;
 mod comparison;
-mod failed_states;
-pub mod given_up;
-mod lease;
+pub mod failed_states;
 mod overlap;
-mod renumbered;
 mod revoked;
 mod stale;
 pub mod times;
 mod token;
-pub(crate) mod uncovered;
+mod unfinished;
 mod unrecorded;
 mod values;
 
@@ -33,7 +28,6 @@ use std::collections::BTreeSet;
 
 use super::finishes;
 use super::inputs::ChangedInputs;
-use super::missing::Experiment;
 use super::violation::Doubt;
 use crate::baseline::Baseline;
 use crate::history::History;
@@ -43,7 +37,6 @@ use crate::rows::{RowWrite, Table, TableDifference, layout};
 use crate::webhook::order;
 use claims::Claims;
 use comparison::Comparison;
-use given_up::Marks;
 pub(super) use unrecorded::records;
 
 /// The references of one run.
@@ -72,8 +65,6 @@ pub enum RowBreach {
     Stale,
     /// A failed state has replaced the result of work that is complete.
     Revoked,
-    /// Only an id differs, which a restarted server may have counted from the start again.
-    Renumbered,
     /// The writes do not show why the rows differ.
     Unexplained,
     /// These writes of the reference never happened.
@@ -82,8 +73,6 @@ pub enum RowBreach {
     LostCommit,
     /// A request is half done, and its retry is refused.
     HalfMade,
-    /// The work of these rows has stopped, and only that of other rows has a record of its failure.
-    Bystander,
     /// Work is missing, and these rows have a value that no reference writes.
     GivenUp,
     /// This effect has landed and was not taken back, although the rows have given up the work that it belongs to.
@@ -105,7 +94,7 @@ pub struct RowViolation {
     pub write: Option<RowWrite>,
     /// Whether that reference is [`Bounds::least`].
     pub is_against_least: bool,
-    /// The guess that would make the run acceptable, if there is one.
+    /// `None` if it is direct evidence.
     pub doubt: Option<Doubt>,
 }
 
@@ -114,31 +103,16 @@ pub struct RowViolation {
 pub struct Judgement {
     /// Those that break a rule, or raise a doubt.
     pub violations: Vec<RowViolation>,
-    /// The tables in which the run has recorded a failure, or a failed attempt has left rows.
-    pub recorded: Vec<TableDifference>,
-    /// The rows that end in a declared or assumed state of failure.
-    pub failed: Vec<TableDifference>,
-    /// Whether any row has such a state, or another value that no reference writes.
-    pub has_marked_row: bool,
-    /// The tables that differ only because events have come in another right order.
-    pub reordered: Vec<TableDifference>,
-    /// The tables with a row that waits for a person.
-    pub waiting: Vec<TableDifference>,
-    /// The rows that lack a write. Once some work has given up, those of other work still count.
-    pub stopped: Vec<RowViolation>,
-    /// The other rows that differ, if any work has stopped.
-    pub(crate) suspects: Vec<uncovered::Suspects>,
-    /// All tables whose differences no uncertain request explains, if any work has stopped.
-    pub owed: Vec<TableDifference>,
-    /// The doubts about rows that another order of racing clients may lack too. A failure may settle them.
-    pub absent: Vec<RowViolation>,
+    /// Whether a write is missing, or a row says that its work will not finish.
+    pub has_given_up: bool,
+    /// The names of the tables with a row that waits for a person.
+    pub waiting_tables: BTreeSet<String>,
 }
 
 impl Judgement {
-    /// Overwritten rows settle the doubt whether their table may differ, but add nothing to another failure in it.
+    /// Overwritten rows add nothing to another failure in their table.
     fn add_overwritten(&mut self, breach: RowBreach, table: TableDifference, reference: &History) {
         let id = table.id();
-        self.violations.retain(|other| other.table.id() != id || other.doubt != Some(Doubt::Rows));
         if self.violations.iter().all(|other| other.table.id() != id || other.doubt.is_some()) {
             self.violations.push(RowViolation {
                 breach,
@@ -232,14 +206,13 @@ pub fn judge(
     bounds: Bounds<'_>,
     baseline: &Baseline,
     selected: &BTreeSet<TableId>,
-    experiment: Experiment<'_>,
 ) -> Option<Judgement> {
     if selected.is_empty() {
         return Some(Judgement::default());
     }
     let claims = Claims::of(bounds.most);
     let against = |reference| {
-        let mut tables = bookkeeping::differences(run, reference, &baseline.layout, baseline)?;
+        let mut tables = bookkeeping::differences(run, reference, &baseline.layout)?;
         tables.retain(|table| selected.contains(&table.id()));
         Some(tables)
     };
@@ -248,43 +221,26 @@ pub fn judge(
     let order = order::of(run, bounds.most);
     let inputs = ChangedInputs::of(run, bounds.most);
     let comparison =
-        Comparison { run, bounds, baseline, claims: &claims, new_names, inputs, order, experiment };
+        Comparison { run, bounds, baseline, claims: &claims, new_names, inputs, order };
     let owed = match bounds.least {
         Some(least) => comparison.beyond_both(&against_most, against(least)?, least),
         None => against_most.clone(),
     };
-    let (reordered, owed): (Vec<_>, Vec<_>) = owed
-        .into_iter()
-        .partition(|table| comparison.lacks_only_skipped_states(table, &against_most));
-    let (renumbered, owed): (Vec<_>, Vec<_>) = owed.into_iter().partition(|table| {
-        renumbered::is_renumbered(table, run, bounds.least.unwrap_or(bounds.most))
-    });
-    let marks = Marks::of(&owed, run, bounds.most, new_names);
+    let lacking = comparison.lacking_writes(bounds.least.unwrap_or(bounds.most), &owed);
+    let waiting = against_most.iter().filter(|table| table.rows.iter().any(failed_states::waits));
+    let has_ended_row = owed.iter().flat_map(|table| &table.rows).any(failed_states::has_ended);
     let mut judgement = Judgement {
-        failed: marks.failed_tables(),
-        has_marked_row: !marks.is_empty(),
-        reordered,
-        waiting: against_most
-            .iter()
-            .filter(|table| table.rows.iter().any(values::row_waits))
-            .cloned()
-            .collect(),
-        ..Judgement::default()
+        violations: Vec::from_iter(unrecorded::violation(&comparison, &against_most)),
+        has_given_up: has_ended_row || !lacking.is_empty(),
+        waiting_tables: waiting.map(|table| table.name.clone()).collect(),
     };
-    let unrecorded = unrecorded::violations(&comparison, &against_most);
-    judgement.violations.extend(unrecorded);
-    let reference = bounds.least.unwrap_or(bounds.most);
-    let lacking = comparison.lacking_writes(reference, &owed);
     for table in &owed {
-        comparison.read_values(table, &against_most, !lacking.is_empty(), &mut judgement);
+        judgement.violations.extend(comparison.wrong_values(
+            table,
+            &against_most,
+            !lacking.is_empty(),
+        ));
     }
-    judgement.violations.extend(renumbered.into_iter().map(|table| RowViolation {
-        breach: RowBreach::Renumbered,
-        table,
-        write: None,
-        is_against_least: bounds.least.is_some(),
-        doubt: Some(Doubt::Rows),
-    }));
     for table in &against_most {
         if let Some(stale) = stale::rows(table, run, bounds.most, new_names)
             && !annotation::is_annotation(table, &against_most, bounds.most)
@@ -294,7 +250,7 @@ pub fn judge(
     }
     // Another table, or a request that no reference makes, may have taken the work back.
     if let [table] = &against_most[..]
-        && marks.has_ended_row()
+        && has_ended_row
         && let Some(revoked) = revoked::rows(table, run)
         && comparison.lacking_writes(bounds.most, &against_most).is_empty()
         && finishes::missing(run, bounds.most, baseline).is_empty()
@@ -305,22 +261,17 @@ pub fn judge(
     {
         judgement.add_overwritten(RowBreach::Revoked, revoked, bounds.most);
     }
-    // Either answer about a row that may wait for a person also settles its missing writes.
-    let leaves_work_open =
-        |violation: &RowViolation| violation.doubt.is_some_and(|doubt| doubt != Doubt::Waiting);
-    if judgement.violations.iter().all(leaves_work_open) {
-        if !lacking.is_empty() || !finishes::missing(run, reference, baseline).is_empty() {
-            judgement.violations.extend(marks.doubts(run, bounds, baseline));
-        }
-        comparison.add_unfinished(lacking.clone(), &owed, &marks, &mut judgement);
+    if !has_ended_row && judgement.violations.iter().all(|violation| violation.doubt.is_some()) {
+        judgement.violations.extend(comparison.unfinished(&lacking, &owed));
     }
-    judgement.stopped = comparison.stopped_rows(&lacking, &owed);
-    if !judgement.stopped.is_empty() {
-        judgement.suspects = owed
-            .iter()
-            .map(|table| comparison.suspects(table, &owed, &judgement.stopped))
-            .collect();
-        judgement.owed = owed;
+    for table in owed {
+        if judgement.violations.iter().all(|other| other.table.id() != table.id()) {
+            judgement.violations.extend(comparison.in_doubt(
+                table,
+                has_ended_row,
+                !lacking.is_empty(),
+            ));
+        }
     }
     Some(judgement)
 }

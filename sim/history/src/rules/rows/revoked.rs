@@ -1,12 +1,12 @@
 //! Finds the rows in which a failed state has replaced a finished result.
 //!
 //! For example, a successor sets task 7 to `completed`, and the replaced worker then sets it to `failed`. Work that is
-//! complete cannot have failed, so that state excuses nothing. The caller must know that no write and no effect is missing,
+//! complete cannot have failed, so that state is wrong. The caller must know that no write and no effect is missing,
 //! and that nothing was taken back.
 
 use holdover_wire::{Cell, Change};
 
-use super::failed_states::failure_of;
+use super::failed_states::failed_column;
 use crate::history::History;
 use crate::rows::{RowDifference, RowWrite, TableDifference, kinds};
 use crate::work::Attempt;
@@ -15,7 +15,7 @@ use crate::work::Attempt;
 pub(super) fn rows(table: &TableDifference, run: &History) -> Option<TableDifference> {
     let mut revoked = table.clone();
     revoked.rows.retain(|row| {
-        let Some((column, _)) = failure_of(row) else { return false };
+        let Some(column) = failed_column(row) else { return false };
         let Some(result) = row.values_of(column)[1] else { return false };
         let result = Cell::new(Some(column), result);
         // The result may have been stored ahead of a write whose outcome no state shows.

@@ -114,7 +114,7 @@ fn unix_s(value: &str) -> Option<i64> {
 }
 
 /// A time without a zone counts as UTC. A date alone is none, because midnight may pass during a run.
-pub(super) fn unix_ms(value: &str) -> Option<i64> {
+fn unix_ms(value: &str) -> Option<i64> {
     day_of(value)?;
     if value.parse::<f64>().is_ok() {
         return format!("{:0<13.13}", value.replace('.', "")).parse().ok();

@@ -12,9 +12,8 @@ use holdover_standin::words;
 
 use super::annotation::{has_amount, is_log};
 use super::comparison::Comparison;
-use super::failed_states::failure_of;
-use super::given_up::waiting;
-use super::values::{has_word, keeps_word};
+use super::failed_states::{failed_column, waits};
+use super::values::{has_new_state, has_word, keeps_word};
 use super::{RowBreach, RowViolation, compared_writes};
 use crate::baseline::Baseline;
 use crate::cause::Job;
@@ -25,16 +24,13 @@ use crate::outside::{OutsideWrite, effects};
 use crate::purpose::Purpose;
 use crate::rows::kinds::with_statement;
 use crate::rows::{RowDifference, RowWrite, TableDifference, layout, suggests_log};
-use crate::rules::missing::{Cover, Item, Judge};
 use crate::rules::violation::{Doubt, is_declared_effect};
 use crate::text::ASSUMED_STATES;
 
 /// A write to a file has no job, so it records an effect only if it follows within this time.
 const REACTION_NS: u64 = 500_000_000;
 
-/// The words of a state that leaves the outcome of an effect open, instead of denying it.
-const OPEN_OUTCOMES: &str = "ambiguous attention doubt indeterminate manual operator reconcile \
-    reconciliation review uncertain unconfirmed unknown unresolved";
+/// The words of a state that denies an effect. Any other may leave its fate open, as `needs_review` does.
 const DENIALS: &str = "aborted canceled cancelled declined error expired failed rejected voided";
 
 /// The effects of a reference's servers, each with its record.
@@ -76,14 +72,27 @@ fn landed(run: &History, model: &OutsideWrite) -> usize {
         .count()
 }
 
-/// The first effect on whose record the run and its reference disagree. Work that waits for a person owes no record.
-pub(super) fn violations(
+/// The first effect on whose record the run and its reference disagree.
+///
+/// Work that waits for a person owes no record. Beside such work, only a row that has failed counts.
+pub(super) fn violation(
     comparison: &Comparison<'_, '_>,
     against_most: &[TableDifference],
 ) -> Option<RowViolation> {
-    let Comparison { run, bounds, baseline, experiment, .. } = *comparison;
-    let notices = waiting(against_most, run, baseline);
-    let judge = Judge::new([run, bounds.most], baseline, &notices, experiment);
+    let mut violation = first_disagreement(comparison, against_most)?;
+    let rows = &mut violation.table.rows;
+    if against_most.iter().flat_map(|table| &table.rows).any(waits) {
+        rows.retain(|row| !waits(row) && failed_column(row).is_some());
+        violation.doubt = violation.doubt.or(Some(Doubt::Unrecorded));
+    }
+    (!rows.is_empty()).then_some(violation)
+}
+
+fn first_disagreement(
+    comparison: &Comparison<'_, '_>,
+    against_most: &[TableDifference],
+) -> Option<RowViolation> {
+    let Comparison { run, bounds, baseline, .. } = *comparison;
     let kinds = &baseline.write_kinds;
     let mut pairs = records(bounds.most, baseline);
     // If one row records a mail and a charge, the charge is the one to name.
@@ -98,30 +107,10 @@ pub(super) fn violations(
             .saturating_sub(kinds.count(run, record) + other_records(comparison, effect, record));
         let is_of_record = |table: &&TableDifference| record.goes_to(&table.role, &table.path);
         let table = against_most.iter().find(is_of_record);
-        let violation =
-            |breach, table: &TableDifference, is_against_least, doubt: Option<Doubt>| {
-                let unrecorded_count = missing_records.saturating_sub(missing_effects);
-                let cover = if is_against_least {
-                    judge.cover(&Item::effect(effect))
-                } else {
-                    cover_of_records(comparison, &judge, table, unrecorded_count)
-                };
-                if cover == Cover::Own {
-                    return None;
-                }
-                let beside_waiting = match breach {
-                    RowBreach::Unrecorded(_) => Doubt::Unrecorded,
-                    RowBreach::Uncompensated(_) => Doubt::Uncompensated,
-                    _ => Doubt::Rows,
-                };
-                Some(RowViolation {
-                    breach,
-                    table: table.clone(),
-                    write: Some(record.clone()),
-                    is_against_least,
-                    doubt: doubt.or((cover == Cover::Doubtful).then_some(beside_waiting)),
-                })
-            };
+        let violation = |breach, table: &TableDifference, is_against_least, doubt| {
+            let write = Some(record.clone());
+            Some(RowViolation { breach, table: table.clone(), write, is_against_least, doubt })
+        };
         if landed(run, effect) > 0 && missing_records > missing_effects {
             let table = table.filter(|table| table.rows.iter().any(|row| row.usual.is_some()))?;
             // The effect of an acknowledged request, or of one whose client never learned more.
@@ -168,25 +157,6 @@ pub(super) fn violations(
     })
 }
 
-/// Whether waiting work accounts for `count` unrecorded effects, and for each row that denies one. `work-finishes`
-/// reports any further row that is only behind.
-fn cover_of_records(
-    comparison: &Comparison<'_, '_>,
-    judge: &Judge<'_>,
-    table: &TableDifference,
-    count: usize,
-) -> Cover {
-    let rows = table.rows.iter().filter_map(|row| {
-        let denies = failure_of(row).is_some() || has_word(row, comparison.new_names);
-        Some((judge.cover(&Item::row(table, row.usual.as_ref()?)), denies))
-    });
-    let mut rows: Vec<_> = rows.collect();
-    rows.sort_unstable();
-    let counted =
-        rows.into_iter().enumerate().filter(|(place, (_, denies))| *place < count || *denies);
-    counted.map(|(_, (cover, _))| cover).max().unwrap_or(Cover::None)
-}
-
 /// Whether the rows that differ may only be lines in a log. `owner` is the history that has them.
 fn is_log_without_amount(table: &TableDifference, reference: &History, owner: &History) -> bool {
     is_log(reference, &table.role, &table.path)
@@ -214,7 +184,7 @@ fn uncompensated(
     };
     let state = kinds.introduced_names(bounds.most, record);
     let has_left_state = |row: &RowDifference| {
-        (has_word(row, new_names) || failure_of(row).is_some())
+        (has_word(row, new_names) || failed_column(row).is_some())
             && row.columns.iter().any(|column| record.assigns(column) && stops_early(column))
             && !keeps_word(row, &state)
     };
@@ -226,7 +196,7 @@ fn uncompensated(
     // A job that says `failed` does not claim to have left nothing behind, and not every effect can be taken back.
     let must_be_undone = is_declared_effect(effect)
         || effect.write.parameters.keys().any(|name| is_money(name))
-        || table.rows.iter().all(|row| failure_of(row).is_none());
+        || table.rows.iter().all(|row| failed_column(row).is_none());
     let doubt = (!must_be_undone || state.is_empty()).then_some(Doubt::Uncompensated);
     Some((table, doubt))
 }
@@ -296,17 +266,15 @@ fn doubt(comparison: &Comparison<'_, '_>, table: &TableDifference, is_owed: bool
         return Some(Doubt::Lagging);
     }
     let is_open = |row: &RowDifference| {
-        failure_of(row).is_none()
-            && has_word(row, comparison.new_names)
-            && row.differing_fields().any(|(column, value)| {
+        has_new_state(row, comparison.new_names)
+            && failed_column(row).is_none()
+            && !row.differing_fields().any(|(column, value)| {
                 // A message such as `unknown error` fills an empty column, whereas a state replaces another.
-                row.values_of(&column.name)[1].is_some()
-                    && words::has_any(value, OPEN_OUTCOMES)
-                    && !words::has_any(value, DENIALS)
+                row.values_of(&column.name)[1].is_some() && words::has_any(value, DENIALS)
             })
     };
     if table.rows.iter().all(is_open) {
-        return Some(Doubt::Waiting);
+        return Some(Doubt::Rows);
     }
     let most = comparison.bounds.most;
     (is_log_without_amount(table, most, most) || comparison.claims.is_queue(table))

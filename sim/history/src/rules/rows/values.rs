@@ -1,9 +1,11 @@
-//! Reads what the differing rows of one table show.
+//! The direct evidence in the differing rows of one table.
 
 use holdover_standin::words;
 
-use super::amounts::{has_leaf_off_by_amount, is_off_by_amount};
-use super::failed_states::failure_of;
+use super::RowBreach;
+use super::amounts::{has_leaf_off_by_amount, is_off_by, is_off_by_amount};
+use super::failed_states::failed_column;
+use crate::rows::varying::{are_near, day_of};
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, has_grown_by};
 use crate::rules::inputs::ChangedInputs;
 use crate::text::Words;
@@ -12,27 +14,21 @@ use crate::text::Words;
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub(super) struct Evidence<'a> {
     /// The reference's writes to it that the run has made more often.
-    pub(super) repeated: Vec<&'a RowWrite>,
+    pub(super) repeated: &'a [&'a RowWrite],
     /// The number of those repetitions, each of which may have raised a count by one.
     pub(super) further_writes: usize,
     /// The number of its further writes to the table of a file, where an upsert that is repeated looks like another statement.
     pub(super) further_updates: usize,
-    /// Whether an extra row only describes an attempt that has failed.
-    pub(super) logs_failure: &'a dyn Fn(&RowDifference) -> bool,
     /// The most by which the run's further attempts at anything may have raised a version or an epoch.
     pub(super) steps_max: usize,
     /// Whether a column that a write sets in a row may count the attempts at other work.
     pub(super) may_count: &'a dyn Fn(&RowWrite, &RowDifference, &str) -> bool,
-    /// Whether it may be a [back-off](super::back_off) instead.
-    pub(super) may_back_off: &'a dyn Fn(&RowWrite, &RowDifference, &str) -> bool,
-    /// Whether a column of a row belongs to a [lease](super::lease) that only the run still has.
-    pub(super) is_lease: &'a dyn Fn(&RowDifference, &str) -> bool,
+    /// Whether a write is a claim, which may lengthen a back-off.
+    pub(super) is_claim: &'a dyn Fn(&RowWrite) -> bool,
     /// If the reference's value is a [token](super::token), how many more the run may have used up.
     pub(super) further_tokens: &'a dyn Fn(&RowWrite, &str) -> Option<usize>,
     /// Whether an extra row has the values of a request that a client has repeated.
     pub(super) is_resent: &'a dyn Fn(&RowDifference) -> bool,
-    /// Whether the differences may only annotate other work.
-    pub(super) is_annotation: bool,
     /// Whether a column of a row may only describe the latest delivery of a webhook.
     pub(super) names_delivery: &'a dyn Fn(&RowDifference, &str) -> bool,
     /// Whether the run has written to it with a statement that the reference lacks.
@@ -54,29 +50,31 @@ pub(super) struct Evidence<'a> {
     pub(super) sent: &'a Words,
 }
 
-/// The meaning of a difference. A later one outweighs an earlier one.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Reading {
-    /// It records a failure or a retry, or a failed attempt has left it.
-    Recorded,
-    Unexplained,
-    /// It is a repetition, but may be bookkeeping.
-    MayBeRepeated,
-    Reordered,
-    Interleaved,
-    Repeated,
+/// A repetition explains any other damage, so it comes first.
+pub(super) fn breach(rows: &[RowDifference], evidence: &Evidence<'_>) -> Option<RowBreach> {
+    let all = rows.iter().flat_map(|row| breaches_of_row(row, evidence));
+    all.min_by_key(|breach| !matches!(breach, RowBreach::Repeated))
 }
 
-pub(super) fn read(rows: &[RowDifference], evidence: &Evidence<'_>) -> Reading {
-    let readings = rows.iter().map(|row| read_row(row, evidence));
-    let reading = readings.max().unwrap_or(Reading::Recorded);
-    if evidence.is_annotation && reading == Reading::Reordered {
-        Reading::Unexplained
-    } else if evidence.is_annotation {
-        reading.min(Reading::MayBeRepeated)
-    } else {
-        reading
-    }
+/// Whether a value may stand for no holder, no time or no flag.
+pub(super) fn is_blank(value: Option<&str>) -> bool {
+    value.is_none_or(|value| {
+        matches!(value, "" | "f" | "false")
+            || value.parse::<f64>().is_ok_and(|number| number <= 0.0)
+    })
+}
+
+/// Whether both versions of a row have about the same time in a column, as the end of a lease and its release are.
+pub(super) fn has_near_times(row: &RowDifference, column: &str) -> bool {
+    let [own, usual] = row.values_of(column).map(|value| day_of(value?));
+    own.zip(usual).is_some_and(|(own, usual)| are_near(own, usual))
+}
+
+/// Whether a word that no reference writes has taken the place of a usual value, as `retrying` does of `done`.
+pub(super) fn has_new_state(row: &RowDifference, new_names: &Words) -> bool {
+    let mut replaced = row.clone();
+    replaced.columns.retain(|column| row.values_of(column)[1].is_some());
+    row.usual.is_some() && has_word(&replaced, new_names)
 }
 
 /// Whether the values in which a row differs have one of these words. All those of an extra row differ.
@@ -103,7 +101,7 @@ fn is_input(row: &RowDifference, column: &str, inputs: &ChangedInputs) -> bool {
     else {
         return false;
     };
-    inputs.explain(own, usual) && failure_of(row).is_none()
+    inputs.explain(own, usual) && failed_column(row).is_none()
 }
 
 /// The words of the columns in which two versions of a row differ, in the run and in the reference.
@@ -120,130 +118,105 @@ pub(super) fn keeps_word(row: &RowDifference, names: &Words) -> bool {
     values.flat_map(words::tokens).any(|word| names.contains(word))
 }
 
-fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
-    let is_repeated = !evidence.repeated.is_empty();
-    match (&row.own, &row.usual) {
+fn breaches_of_row(row: &RowDifference, evidence: &Evidence<'_>) -> Vec<RowBreach> {
+    let has_new_word = has_word(row, evidence.new_names);
+    let of_whole_row = if row.is_copy {
         // A job that is queued twice may still run once.
-        _ if row.is_copy && row.has_content() && !evidence.is_queue => Reading::Repeated,
-        _ if row.is_copy => Reading::MayBeRepeated,
-        _ if has_word(row, evidence.new_names) => read_failed_row(row, evidence),
-        (Some(_), Some(_)) => {
-            let readings = row.columns.iter().map(|column| read_column(row, column, evidence));
-            readings.max().unwrap_or(Reading::Recorded)
-        }
-        (Some(_), None) if (evidence.logs_failure)(row) => Reading::Recorded,
-        (Some(_), None) if !evidence.is_queue && (evidence.is_resent)(row) => Reading::Repeated,
-        (Some(_), None) if is_repeated && !evidence.has_failed_attempt => Reading::MayBeRepeated,
-        (Some(_), None) if evidence.has_failed_attempt && !is_repeated => Reading::Recorded,
+        (row.has_content() && !evidence.is_queue).then_some(RowBreach::Repeated)
+    } else if row.usual.is_some() {
+        let columns = row.columns.iter().filter(|column| !is_input(row, column, evidence.inputs));
+        return columns
+            .filter_map(|column| breach_of_column(row, column, has_new_word, evidence))
+            .collect();
+    } else if has_new_word {
+        None
+    } else if !evidence.is_queue && (evidence.is_resent)(row) {
+        Some(RowBreach::Repeated)
+    } else {
         // A late event has brought a deleted row back.
-        (Some(_), None) if evidence.is_reordered && !evidence.has_new_statement => {
-            Reading::Reordered
-        }
-        (None, _) if evidence.has_new_statement && !evidence.new_names.is_empty() => {
-            Reading::Recorded
-        }
-        _ => Reading::Unexplained,
-    }
-}
-
-/// A document with varying leaves often describes the latest attempt, so only a doubled amount in it is certain.
-fn read_column(row: &RowDifference, column: &str, evidence: &Evidence<'_>) -> Reading {
-    if is_input(row, column, evidence.inputs) {
-        return Reading::Unexplained;
-    }
-    let Some(documents) = row.documents_of(column) else {
-        return read_value(row, column, row.values_of(column), evidence);
+        let has_other_cause = evidence.has_new_statement
+            || evidence.has_failed_attempt == evidence.repeated.is_empty();
+        (evidence.is_reordered && !has_other_cause).then_some(RowBreach::Reordered)
     };
-    let [own, usual] =
-        documents.map(|text| text.and_then(|text| text.parse().ok()).unwrap_or_default());
-    match read_value(row, column, documents, evidence) {
-        Reading::Repeated
-            if has_leaf_off_by_amount([&own, &usual], evidence.sent, evidence.further_writes) =>
-        {
-            Reading::Repeated
-        }
-        Reading::Repeated | Reading::MayBeRepeated => Reading::MayBeRepeated,
-        Reading::Recorded | Reading::Unexplained | Reading::Reordered | Reading::Interleaved => {
-            Reading::Unexplained
-        }
+    Vec::from_iter(of_whole_row)
+}
+
+/// A document with varying leaves, or a row that `has_new_word`, often describes the latest attempt. Only a doubled amount
+/// is evidence there.
+fn breach_of_column(
+    row: &RowDifference,
+    column: &str,
+    has_new_word: bool,
+    evidence: &Evidence<'_>,
+) -> Option<RowBreach> {
+    let documents = row.documents_of(column);
+    let values = documents.unwrap_or_else(|| row.values_of(column));
+    let breach = breach_of_value(row, column, values, evidence)?;
+    let is_doubled = if documents.is_some() {
+        let [own, usual] =
+            values.map(|text| text.and_then(|text| text.parse().ok()).unwrap_or_default());
+        has_leaf_off_by_amount([&own, &usual], evidence.sent, evidence.further_writes)
+    } else if has_new_word {
+        is_off_by_amount(values, evidence.sent, evidence.further_writes)
+    } else {
+        return Some(breach);
+    };
+    (is_doubled && matches!(breach, RowBreach::Repeated)).then_some(breach)
+}
+
+fn breach_of_value(
+    row: &RowDifference,
+    column: &str,
+    values @ [own, usual]: [Option<&str>; 2],
+    evidence: &Evidence<'_>,
+) -> Option<RowBreach> {
+    if row.may_have_id_in(column) || has_near_times(row, column) {
+        return None;
+    }
+    let is_time = own.or(usual).and_then(date_of).is_some();
+    if let Some(write) = evidence.repeated.iter().find(|write| write.may_change(column, is_time)) {
+        return is_repeated_change(write, row, column, values, evidence)
+            .then_some(RowBreach::Repeated);
+    }
+    let is_learned = || (evidence.is_learned)(column, usual);
+    if is_off_by_amount(values, evidence.sent, evidence.further_updates) {
+        Some(RowBreach::Repeated)
+    } else if evidence.has_copy && is_learned() {
+        Some(RowBreach::Interleaved)
+    } else if usual.is_none() && evidence.has_new_statement {
+        None
+    } else {
+        let is_result = !is_time && !(evidence.names_delivery)(row, column);
+        (evidence.is_reordered && is_result && is_learned()).then_some(RowBreach::Reordered)
     }
 }
 
-/// A row that says `failed` may lack values because of that, but that is no excuse for a doubled number.
-fn read_failed_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
-    let readings = row.columns.iter().map(|column| {
-        let values = row.values_of(column);
-        if is_input(row, column, evidence.inputs) {
-            Reading::Unexplained
-        } else if row.documents_of(column).is_some()
-            && read_column(row, column, evidence) == Reading::Repeated
-        {
-            Reading::Repeated
-        } else if !row.differs_in_number(column)
-            || read_value(row, column, values, evidence) != Reading::Repeated
-        {
-            // A new word that a source has supplied need not record a failure.
-            let has_input = values[0].is_some_and(|own| evidence.inputs.occur_in(own));
-            if has_input && failure_of(row).is_none() {
-                Reading::Unexplained
-            } else {
-                Reading::Recorded
-            }
-        } else if is_off_by_amount(values, evidence.sent, evidence.further_writes) {
-            Reading::Repeated
-        } else {
-            // The number may describe the failure, as a status or a delay does.
-            Reading::MayBeRepeated
-        }
-    });
-    readings.max().unwrap_or(Reading::Recorded)
-}
-
-fn read_value(
+/// Whether a repeated write has changed a result, and has not only counted an attempt or left a lease.
+fn is_repeated_change(
+    write: &RowWrite,
     row: &RowDifference,
     column: &str,
     [own, usual]: [Option<&str>; 2],
     evidence: &Evidence<'_>,
-) -> Reading {
-    let may_be_id = row.may_have_id_in(column);
-    let is_time = own.or(usual).and_then(date_of).is_some();
-    if let Some(write) = evidence.repeated.iter().find(|write| write.may_change(column, is_time)) {
-        let may_be_bookkeeping = match own.zip(usual) {
-            Some((own, usual)) => {
-                let tokens = (evidence.further_tokens)(write, usual);
-                has_grown_by(own, usual, evidence.steps_max.max(tokens.unwrap_or(0)))
-                    && (!row.differs_in_number(column)
-                        || evidence.is_queue
-                        || tokens.is_some()
-                        || (evidence.may_count)(write, row, column))
-            }
-            None => is_time,
-        };
-        if may_be_id
-            || may_be_bookkeeping
-            || (evidence.is_lease)(row, column)
-            || (evidence.may_back_off)(write, row, column)
-        {
-            Reading::MayBeRepeated
-        } else {
-            Reading::Repeated
+) -> bool {
+    let Some((own, usual)) = own.zip(usual) else {
+        return usual.is_some_and(|usual| date_of(usual).is_none());
+    };
+    let tokens = (evidence.further_tokens)(write, usual);
+    let is_number = row.differs_in_number(column);
+    if has_grown_by(own, usual, evidence.steps_max.max(tokens.unwrap_or(0))) {
+        let is_beside_work =
+            evidence.is_queue || tokens.is_some() || (evidence.may_count)(write, row, column);
+        return is_number && !is_beside_work;
+    }
+    match own.parse::<f64>().ok().zip(usual.parse::<f64>().ok()) {
+        Some((own, usual)) if own > usual && (usual <= 0.0 || (evidence.is_claim)(write)) => {
+            is_off_by([own, usual], evidence.further_writes, |amount| {
+                evidence.sent.contains(&amount.to_string())
+            })
         }
-    } else if !may_be_id && is_off_by_amount([own, usual], evidence.sent, evidence.further_updates)
-    {
-        Reading::Repeated
-    } else if evidence.has_copy && !may_be_id && (evidence.is_learned)(column, usual) {
-        Reading::Interleaved
-    } else if usual.is_none() && evidence.has_new_statement {
-        Reading::Recorded
-    } else if evidence.is_reordered
-        && !is_time
-        && !may_be_id
-        && !(evidence.names_delivery)(row, column)
-        && (evidence.is_learned)(column, usual)
-    {
-        Reading::Reordered
-    } else {
-        Reading::Unexplained
+        Some(_) => true,
+        None => !is_blank(Some(usual)),
     }
 }
 
@@ -262,9 +235,4 @@ pub(super) fn exceeds_both(row: &RowDifference, against_least: &TableDifference)
         matches!((own, most, least), (Some(own), Some(most), Some(least)) if (own - most) * (most - least) > 0.0)
     };
     row.is_copy || row.columns.iter().any(is_beyond)
-}
-
-pub(super) fn row_waits(row: &RowDifference) -> bool {
-    let mut fields = row.own.iter().flatten();
-    fields.any(|(column, value)| column.waits_with(value.as_ref()))
 }

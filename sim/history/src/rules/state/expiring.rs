@@ -5,9 +5,7 @@
 
 use crate::changes::{KeyChanges, Version};
 use crate::history::History;
-use crate::rules::doubled::is_off_by;
-use crate::rules::numbers::are_equal;
-use crate::rules::rows::amounts::sent;
+use crate::rules::rows::amounts::{are_equal, is_off_by, sent};
 use crate::state::{self, CollectionId, Difference, FieldDifference, State};
 
 /// The history of a key with more changes is not read.

@@ -1,27 +1,23 @@
 //! Judges the [state](crate::state) of a run beside that of one reference.
 //!
-//! For example, `GET /balance` says 90 where the reference says 95. A value that is doubled, lost or stale fails. What may be
-//! bookkeeping or the result of another right order raises a doubt. Work whose failure is on record is excused, but
-//! nothing that it has doubled.
+//! For example, `GET /balance` says 90 where the reference says 95. A value that is doubled, lost or stale fails. Any other
+//! difference raises a doubt.
 //!
 //! The rules of rows know more about SQL than a read shows, so a difference that the rows have too is left to them.
 
-mod amounts;
 mod expiring;
-mod notices;
+mod given_up;
 mod repetition;
 mod weight;
 mod witness;
 
-use self::amounts::SteadyWrites;
 use self::weight::Scale;
 pub use self::weight::Weight;
 pub(crate) use self::weight::is_bookkeeping;
 pub(crate) use self::witness::may_show_work;
 pub use self::witness::witnesses;
 use super::inputs::ChangedInputs;
-use super::missing::{Experiment, Notice};
-use super::numbers::are_equal;
+use super::rows::amounts::are_equal;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::rows::{TableDifference, layout, names_table};
@@ -37,8 +33,6 @@ pub struct StateViolation {
     pub weight: Weight,
     /// The index of the reference's write that the run has repeated or lacks, if one explains it.
     pub write: Option<usize>,
-    /// Whether its usual values are those of a reference without the requests whose work has failed.
-    pub is_against_experiment: bool,
 }
 
 /// What has happened to a collection.
@@ -58,15 +52,14 @@ pub enum StateBreach {
 /// What a comparison knows about its run, beside the history.
 #[derive(Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
-pub struct Circumstances<'a> {
+pub struct Circumstances {
     pub is_race: bool,
     /// Whether holdover has sent a request again that [counts once](super::copies).
     pub counts_once: bool,
-    /// The works that other checks have excused, or have asked about.
-    pub notices: &'a [Notice],
-    /// Whether one of those has a doubt, so that a doubt needs no second one.
+    /// Whether another check has a doubt.
     pub has_doubt: bool,
-    pub experiment: Experiment<'a>,
+    /// Whether one has seen that some work will not finish.
+    pub has_given_up: bool,
     /// Whether a clock was set, so that data may have expired.
     pub has_clock_step: bool,
 }
@@ -134,13 +127,11 @@ pub fn judge(
     [run, reference]: [&History; 2],
     differences: Vec<Difference>,
     baseline: &Baseline,
-    circumstances: Circumstances<'_>,
+    circumstances: Circumstances,
 ) -> Vec<StateViolation> {
     let states = [run, reference].map(|run| baseline.state.view(run));
     let [Some(own), Some(usual)] = &states else { return Vec::new() };
-    let steady = SteadyWrites::new(run, reference, baseline);
-    let may_hide_amount = || !circumstances.notices.is_empty() && steady.may_have_offset();
-    if differences.is_empty() && !may_hide_amount() {
+    if differences.is_empty() {
         return Vec::new();
     }
     let writes = Writes::of(run, reference, &baseline.steady_sites);
@@ -157,22 +148,10 @@ pub fn judge(
     };
     let mut all: Vec<_> = differences.into_iter().map(|one| scale.weigh(one)).collect();
     if !circumstances.is_race {
-        notices::apply(&mut all, &scale, &steady);
+        given_up::lower_weights(&mut all, &scale);
     }
     all.sort_by_key(|violation| std::cmp::Reverse(violation.weight));
     all
-}
-
-/// The failures that a run has recorded in its keys, files and answers.
-pub(crate) fn failures(run: &History, reference: &History, baseline: &Baseline) -> Vec<Notice> {
-    let [Some(own), Some(usual)] = &[run, reference].map(|run| baseline.state.view(run)) else {
-        return Vec::new();
-    };
-    let all = differences(run, reference, baseline);
-    let failures = own.new_failures(usual).into_iter();
-    failures
-        .map(|(id, path, value)| notices::notice(id, path, value, all.iter(), run, baseline))
-        .collect()
 }
 
 /// Keeps what a request with an unknown outcome does not explain. It may stay half done, but nothing may exceed the whole.

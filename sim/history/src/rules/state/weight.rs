@@ -1,6 +1,6 @@
-//! Decides whether a difference in the state is a failure, a doubt or a note.
+//! Decides whether a difference in the state is direct evidence.
 //!
-//! A name may turn a failure into a doubt. Only that of an id can make a difference pass, and only as a gap in a sequence.
+//! A name may turn a failure into a doubt. It never makes a run pass.
 
 use std::collections::BTreeSet;
 
@@ -32,7 +32,8 @@ const GAP_MAX: f64 = 100.0;
 /// How grave a difference is.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Weight {
-    Note,
+    /// See [`Doubt::Recorded`](crate::rules::Doubt::Recorded).
+    Recorded,
     Doubt,
     Failure,
 }
@@ -116,7 +117,7 @@ pub(super) struct Scale<'a> {
     pub(super) reference: &'a History,
     pub(super) states: [&'a State; 2],
     pub(super) baseline: &'a Baseline,
-    pub(super) circumstances: Circumstances<'a>,
+    pub(super) circumstances: Circumstances,
     pub(super) writes: &'a Writes,
     /// The words that the run's clients have sent.
     pub(super) sent: Words,
@@ -150,7 +151,7 @@ impl Scale<'_> {
             _ => None,
         };
         let weight = weight.min(self.limit(&difference));
-        StateViolation { difference, breach, weight, write, is_against_experiment: false }
+        StateViolation { difference, breach, weight, write }
     }
 
     fn breach(&self, id: &CollectionId, field: &FieldDifference) -> StateBreach {
@@ -288,13 +289,15 @@ impl Scale<'_> {
         }
         let weight = match id.source {
             Source::File if has_record && is_copy => self.of_copy(id, fields),
-            Source::File if has_record => Weight::Note,
+            Source::File if has_record => Weight::Recorded,
             Source::Key if has_record && is_rest && is_copy => {
                 let weight = self.of_copy(id, fields);
                 if may_be_log { weight.min(Weight::Doubt) } else { weight }
             }
-            Source::Key if has_record && (is_rest || !is_known && !is_of_client) => Weight::Note,
-            Source::Key | Source::File if !has_record && !has_item => Weight::Note,
+            Source::Key if has_record && (is_rest || !is_known && !is_of_client) => {
+                Weight::Recorded
+            }
+            Source::Key | Source::File if !has_record && !has_item => Weight::Recorded,
             // The reader of a journal may skip its repeated lines.
             Source::File if fields[0].path.starts_with("lines") => Weight::Doubt,
             _ if may_be_log || !is_of_client && id.source != Source::Read => Weight::Doubt,
@@ -315,10 +318,10 @@ impl Scale<'_> {
                 // A server may store an upload before it looks at the key, and never refer to it.
                 (_, true) => Weight::Doubt,
                 (Source::Key, false) if has_its_data => Weight::Doubt,
-                (_, false) => Weight::Note,
+                (_, false) => Weight::Recorded,
             }
         });
-        weights.max().unwrap_or(Weight::Note)
+        weights.max().unwrap_or(Weight::Recorded)
     }
 
     /// Whether a read is now answered as it is without credentials. Either the session or its data is gone.
@@ -371,7 +374,7 @@ impl Scale<'_> {
                     && !is_called_by(HostKind::Client)
                     && !is_of_client()
                 {
-                    return Weight::Note;
+                    return Weight::Recorded;
                 }
                 let has_replicas = self.run.replicas.iter().any(|name| name.starts_with(&*id.role));
                 let is_missing = difference.fields[0].path == PRESENCE;

@@ -33,14 +33,13 @@ fn judge_with(
     let baseline = Baseline::learn(usual.map(Arc::new).into());
     let bounds = Bounds { most: &baseline.runs[0], least, has_copy };
     let all = baseline.layout.compared.keys().cloned().collect();
-    let violations = rows::judge(own, bounds, &baseline, &all, &|_| None).unwrap().violations;
+    let violations = rows::judge(own, bounds, &baseline, &all).unwrap().violations;
     let names = violations.iter().map(|violation| {
         let name = match violation.breach {
             RowBreach::Repeated => "repeated",
             RowBreach::Reordered => "reordered",
             RowBreach::Stale => "stale",
             RowBreach::Revoked => "revoked",
-            RowBreach::Renumbered => "renumbered",
             RowBreach::Interleaved => "interleaved",
             RowBreach::LostUpdate => "lost update",
             RowBreach::Unexplained => "unexplained",
@@ -49,7 +48,6 @@ fn judge_with(
             RowBreach::Unfounded(_) => "unfounded",
             RowBreach::LostCommit => "lost commit",
             RowBreach::HalfMade => "half made",
-            RowBreach::Bystander => "bystander",
             RowBreach::GivenUp => "given up",
             RowBreach::Uncompensated(_) => "uncompensated",
         };
@@ -124,7 +122,7 @@ fn a_doubled_amount_fails_and_a_count_of_attempts_is_a_doubt() {
         ["repeated"]
     );
     assert_eq!(twice("users: id until, 1 2027-01-01", "users: id until, 1 2027-01-02"), NOTHING);
-    assert_eq!(twice("users: id title, 1 NULL", "users: id title, 1 blue"), ["repeated"]);
+    assert_eq!(twice("users: id title, 1 NULL", "users: id title, 1 blue"), ["repeated?"]);
     assert_eq!(twice("users: id other, 1 100", "users: id other, 1 200"), ["unexplained?"]);
     assert_eq!(twice("users: id runs, 1 1", "users: id runs, 1 2"), ["repeated"]);
     let beside_title = ["users: id title runs, 1 blue 1", "users: id title runs, 1 blue 2"];
@@ -475,7 +473,7 @@ fn a_recorded_error_excuses_no_doubled_amount() {
     };
     assert_eq!(judge("1100 unavailable"), ["repeated"]);
     assert_eq!(judge("605 unavailable"), ["repeated?"]);
-    assert_eq!(judge("600 unavailable"), NOTHING);
+    assert_eq!(judge("600 unavailable"), ["unexplained?"]);
 }
 
 #[test]

@@ -1,0 +1,193 @@
+//! What a declared state of failure covers: the missing part of its own work.
+//!
+//! For example, order 701 says `declined`, and the labels of 701 and 702 are both missing. The first is covered, and the
+//! second is a difference. The [model of work](crate::work) says whose each item is in the reference. Where it cannot, a
+//! reference without the failed requests decides.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::contents::Entry;
+use super::pairing::Pair;
+use crate::history::History;
+use crate::rules::rows::amounts::{are_equal, is_off_by, sent};
+use crate::snapshot::{Collection, CollectionKind, outer_field, row_key};
+use crate::state::Source;
+use crate::text::{group, surplus};
+use crate::work::{Owner, Relation, RowId, WorkId};
+
+/// The acts that have written the items of one collection. Those of a file or an answer are not seen.
+pub(super) struct Writers<'a> {
+    history: &'a History,
+    collection: &'a Collection,
+    rows: BTreeMap<String, RowId>,
+}
+
+impl<'a> Writers<'a> {
+    pub(super) fn of(history: &'a History, collection: &'a Collection) -> Self {
+        let mut rows = BTreeMap::new();
+        for (index, table) in history.tables.iter().flatten().enumerate() {
+            if super::contents::collection_of(table) == *collection {
+                rows.extend(
+                    table
+                        .rows
+                        .iter()
+                        .map(|row| (row_key(table, row), RowId::of(index, table, row))),
+                );
+            }
+        }
+        Self { history, collection, rows }
+    }
+
+    /// In order.
+    fn of_item(&self, Entry { key, .. }: &Entry) -> Vec<usize> {
+        let Self { history, collection, rows } = self;
+        let writes = history.writes.iter().filter(|write| write.host == collection.role);
+        match collection.kind {
+            CollectionKind::Table => {
+                rows.get(key.trim_end()).map_or_default(|row| history.works().writers(row).into())
+            }
+            CollectionKind::Records(Source::Key) => history.writers_of_key(key).into(),
+            CollectionKind::Records(Source::File | Source::Read) => Vec::new(),
+            CollectionKind::Objects => {
+                let own = writes.filter(|write| write.write.object.as_ref() == Some(key));
+                own.filter_map(|write| write.call).collect()
+            }
+            CollectionKind::Effects => {
+                let own = writes.filter(|write| write.write.serial.to_string() == *key);
+                own.filter_map(|write| write.call).collect()
+            }
+        }
+    }
+
+    /// Those that have set a column of an existing row.
+    fn of_column(&self, row: &Entry, field: &str) -> Vec<usize> {
+        let mut acts = self.of_item(row);
+        acts.retain(|act| {
+            self.history.writes_of_act(*act).iter().any(|write| write.assigns(outer_field(field)))
+        });
+        acts
+    }
+
+    /// The work that has written it last, or else the one that its key and values name.
+    fn owner(&self, entry: &Entry, acts: &[usize]) -> Owner {
+        let works = self.history.works();
+        let mut owners = acts.iter().map(|act| &works.owners[*act]);
+        owners.rfind(|owner| owner.known().is_some()).cloned().unwrap_or_else(|| {
+            let values = entry.fields.values().flatten().map(String::as_str);
+            works.named_in(
+                &[entry.key.as_str()].into_iter().chain(values).collect::<Vec<_>>().join(" "),
+            )
+        })
+    }
+}
+
+/// The works of a reference that have ended in a declared state in a run.
+pub(super) struct EndedWorks<'a> {
+    run: &'a History,
+    reference: &'a History,
+    works: BTreeSet<WorkId>,
+}
+
+impl<'a> EndedWorks<'a> {
+    pub(super) fn new(run: &'a History, reference: &'a History) -> Self {
+        Self { run, reference, works: BTreeSet::new() }
+    }
+
+    /// Adds the work of an item with a declared state, which may stand in the place of a `usual` one.
+    pub(super) fn add(&mut self, collection: &Collection, own: &Entry, usual: Option<&Entry>) {
+        let works = self.reference.works();
+        if works.all.len() == 1 && self.run.works().all.len() <= 1 {
+            self.works.insert(0);
+            return;
+        }
+        let [in_run, in_reference] =
+            [self.run, self.reference].map(|side| Writers::of(side, collection));
+        // Another work may have written to the row since, as by adding to an amount.
+        let mut acts = in_run.of_column(own, &own.declared[0]);
+        if acts.is_empty() {
+            acts = in_run.of_item(own);
+        }
+        let owner = works.counterpart(&in_run.owner(own, &acts), self.run.works());
+        let replaced =
+            usual.map_or_default(|usual| in_reference.owner(usual, &in_reference.of_item(usual)));
+        // A run that stops in a request's first job does not show that there are several.
+        let parent = replaced.known().and_then(|jobs| works.all[*jobs.first()?].parent);
+        let is_of_job = parent.is_some_and(|parent| owner == Owner::Known([parent].into()));
+        let owner = if is_of_job { replaced } else { owner.or(replaced) };
+        self.works.extend(owner.known().into_iter().flatten());
+    }
+
+    /// Whether an item of the reference is a part of these works. It belongs to each work that has written it.
+    pub(super) fn own(&self, writers: &Writers<'_>, usual: &Entry) -> bool {
+        let works = self.reference.works();
+        let acts = writers.of_item(usual);
+        let mut owners: Vec<_> = acts.iter().map(|act| works.owners[*act].clone()).collect();
+        owners.retain(|owner| owner.known().is_some());
+        // A request has added the rows of all its jobs.
+        let is_job =
+            |owner: &Owner| owner.candidates().iter().any(|work| works.all[*work].parent.is_some());
+        if owners.iter().any(is_job) {
+            owners.retain(is_job);
+        }
+        if owners.is_empty() {
+            owners.push(writers.owner(usual, &[]));
+        }
+        owners.iter().all(|owner| works.relation(owner, &self.works) == Relation::Same)
+    }
+
+    /// Whether a field of an item with a declared state may differ because of that.
+    pub(super) fn cover_field(&self, writers: &Writers<'_>, pair: Pair<'_>, field: &str) -> bool {
+        let Pair { own, usual } = pair;
+        if self.has_further_amount(pair, field) {
+            return false;
+        }
+        // A list has the states of several works, and each accounts for its share of the values.
+        let work_count = usual.values(&own.declared[0]).len();
+        if work_count > 1 {
+            let lost_count = surplus(usual.values(field), own.values(field), |value| *value).len();
+            return lost_count * work_count <= own.declared.len() * usual.values(field).len();
+        }
+        let works = self.reference.works();
+        let is_of_other_work =
+            |act: &usize| works.relation(&works.owners[*act], &self.works) == Relation::Apart;
+        self.works.is_empty()
+            || own.declared.iter().any(|state| state == field)
+            || !writers.of_column(usual, field).iter().any(is_of_other_work)
+    }
+
+    /// Whether a number exceeds its usual value by an amount that a client has sent. Each attempt may have added that.
+    fn has_further_amount(&self, pair: Pair<'_>, field: &str) -> bool {
+        /// A larger multiple is likelier to be chance.
+        const ATTEMPTS_MAX: usize = 5;
+        let Some([own, usual]) = numbers(pair, field) else { return false };
+        let is_sent = |amount: f64| amount > 1.0 && sent(self.run).contains(&amount.to_string());
+        usual > 0.0 && own > usual && is_off_by([own, usual], ATTEMPTS_MAX, is_sent)
+    }
+
+    /// The indices of their requests. `None` unless a reference without those lacks just these works.
+    pub(super) fn requests(&self) -> Option<Vec<usize>> {
+        let all = &self.reference.works().all;
+        let is_request =
+            |work: &WorkId| all[*work].parent.is_none() && !all[*work].calls.is_empty();
+        (!self.works.is_empty() && self.works.iter().all(is_request))
+            .then(|| self.works.iter().flat_map(|work| all[*work].calls.clone()).collect())
+    }
+}
+
+/// The numbers that several requests have sent, so that one's can take the place of another's.
+pub(super) fn shared_amounts(reference: &History) -> Vec<f64> {
+    let words = group(reference.requests.iter().flat_map(|request| &request.tokens), |word| *word);
+    let shared = words.into_iter().filter(|(_, copies)| copies.len() > 1);
+    shared.filter_map(|(word, _)| word.parse().ok()).filter(|amount| *amount > 1.0).collect()
+}
+
+pub(super) fn is_off_by_share(pair: Pair<'_>, field: &str, shares: &[f64]) -> bool {
+    let is_share = |step: f64| shares.iter().any(|share| are_equal(*share, step));
+    numbers(pair, field).is_some_and(|numbers| is_off_by(numbers, 1, is_share))
+}
+
+/// The only value of a field on each side, if both are numbers.
+fn numbers(Pair { own, usual }: Pair<'_>, field: &str) -> Option<[f64; 2]> {
+    let ([own], [usual]) = (own.values(field), usual.values(field)) else { return None };
+    Some([own.parse().ok()?, usual.parse().ok()?])
+}
