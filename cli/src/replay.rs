@@ -198,6 +198,7 @@ fn replay_all(
         for mut one in plan.replay(&of_plan)? {
             let answers = AnswerFile::of(&directory::of_plan(&one.file), &one.shown.saved.system);
             one.shown.review_outcomes(&answers)?;
+            one.shown.leave_for_review(&answers, &crate::reports::replay_command(&one.file))?;
             if arguments.update {
                 updated += usize::from(one.update(&of_plan(&one.shown.saved)?)?);
             }

@@ -141,6 +141,8 @@ fn a_saved_plan_that_no_longer_fails_still_has_its_outcome() {
     // Its one run has no fault, so only the saved plan can have the outcome.
     for command in ["sweep|--seeds|1", "replay|--all|seeds"] {
         assert_has(&report(path, command, 1), "`failed`, not `shipped`");
+        assert_has(&report(path, "review", 1), "`failed`, not `shipped`");
+        std::fs::remove_dir_all(path.join("seeds/outcomes")).unwrap();
     }
 }
 

@@ -180,6 +180,11 @@ pub(crate) fn effects(writes: &[OutsideWrite]) -> impl Iterator<Item = &OutsideW
     writes.iter().filter(|write| write.counts())
 }
 
+/// The effects that were not taken back.
+pub(crate) fn lasting_effects(writes: &[OutsideWrite]) -> impl Iterator<Item = &OutsideWrite> {
+    effects(writes).filter(|effect| !effect.is_cancelled)
+}
+
 /// The number of effects that were not taken back.
 pub(crate) fn lasting(writes: &[&OutsideWrite]) -> usize {
     writes.iter().filter(|write| !write.is_cancelled).count()

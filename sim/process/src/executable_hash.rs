@@ -1,4 +1,4 @@
-//! The hashes of large programs, which the cache keeps between commands. Hashing Node.js takes up to half a second.
+//! The hashes of large programs, which the cache keeps between commands. Node.js alone has over 100 MB.
 
 use std::fs;
 use std::io;

@@ -458,10 +458,8 @@ pub fn corpus(replayed: &[Replayed]) -> String {
         let _ = write!(text, "; {now} hold now");
     }
     if let open @ 1.. = replayed.iter().filter(|one| !one.shown.review.passes()).count() {
-        let _ = write!(
-            text,
-            "; {open} with an outcome that is not accepted: a sweep leaves it for `holdover review`"
-        );
+        let _ =
+            write!(text, "; {open} with an outcome that is not accepted: see `holdover review`");
     }
     // Refreshing a plan from another architecture would only make it stale there.
     let native =

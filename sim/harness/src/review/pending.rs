@@ -17,7 +17,7 @@ use crate::plan::{atomic, directory};
 const SUFFIX: &str = ".new.toml";
 
 const HEADER: &str = "\
-# The outcomes that the last sweep has left for `holdover review`. Do not commit this file.
+# The outcomes that the last sweep and later replays have left for `holdover review`. Do not commit this file.
 ";
 
 /// An outcome that needs a decision, with an example of its runs.
@@ -135,6 +135,17 @@ impl PendingFile {
             }
         }
         Ok(all)
+    }
+
+    /// Keeps those that the file lists already, and then [saves](Self::save) it.
+    pub(crate) fn save_with_earlier(mut self) -> Result<(), ReviewError> {
+        if let Some(Stored { outcomes_format, open, .. }) = read(&self.path)? {
+            check_format(&self.path, outcomes_format)?;
+            self.open.retain(|new| open.iter().all(|earlier| earlier.outcome() != new.outcome()));
+            self.open.extend(open);
+            self.open.sort_by_key(OpenOutcome::rank);
+        }
+        self.save()
     }
 
     /// Writes the file, or removes it if nothing is open.

@@ -12,7 +12,7 @@ use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence
 use crate::fault::Trigger;
 use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
-use crate::review::{AnswerFile, ReviewError};
+use crate::review::{AnswerFile, OpenOutcome, PendingFile, ReviewError};
 use crate::rule::KnownFailure;
 use crate::run::{Activity, Finding, Run, watchdog};
 use crate::search::isolation_trial::{
@@ -61,6 +61,22 @@ impl Shown {
     pub fn review_outcomes(&mut self, file: &AnswerFile) -> Result<bool, ReviewError> {
         self.review = Review::of_run(&self.outcomes, file)?;
         Ok(self.review.passes())
+    }
+
+    /// Adds its open outcomes to those that wait for `holdover review`. `command` replays it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if their file cannot be read or written.
+    #[doc(hidden)]
+    pub fn leave_for_review(&self, file: &AnswerFile, command: &str) -> Result<(), ReviewError> {
+        if self.review.open.is_empty() {
+            return Ok(());
+        }
+        let with_command =
+            |open: &OpenOutcome| OpenOutcome { replay: Some(command.into()), ..open.clone() };
+        let open = self.review.open.iter().map(with_command).collect();
+        PendingFile::new(file, &self.saved.system, None, open).save_with_earlier()
     }
 
     /// Runs one seed of a sweep twice.

@@ -30,7 +30,7 @@ use crate::baseline::Baseline;
 use crate::changes::RowVersions;
 use crate::history::History;
 use crate::operation::Operation;
-use crate::outside::{self, OutsideWrite};
+use crate::outside::lasting_effects;
 use crate::purpose::Purpose;
 use crate::rows::{TableDifference, TableId};
 use crate::rules::cleanup::{self, Cleanup};
@@ -375,7 +375,8 @@ impl Comparison<'_> {
         &self,
         [once, twice]: [&Arc<History>; 2],
     ) -> Result<Vec<Anomaly>, NotJudged> {
-        let [own, single, double] = [self.run, once, twice].map(|run| lasting_effects(run).count());
+        let [own, single, double] =
+            [self.run, once, twice].map(|run| lasting_effects(&run.writes).count());
         if own != double || own == single {
             return Ok(Vec::new());
         }
@@ -585,13 +586,11 @@ fn is_suspect(anomaly: &Anomaly) -> bool {
 /// Whether a second request pays again and changes no row. The record of the first payment is then still lacking.
 fn hides_second_payment([once, twice]: [&History; 2], baseline: &Baseline) -> bool {
     let payments = |run: &History| {
-        lasting_effects(run).filter(|effect| Purpose::of(effect) == Purpose::Payment).count()
+        lasting_effects(&run.writes)
+            .filter(|effect| Purpose::of(effect) == Purpose::Payment)
+            .count()
     };
     payments(twice) > payments(once) && retries::differing_tables(twice, once, baseline).is_empty()
-}
-
-fn lasting_effects(run: &History) -> impl Iterator<Item = &OutsideWrite> {
-    outside::effects(&run.writes).filter(|effect| !effect.is_cancelled)
 }
 
 /// Each selection of some but not all of the requests.

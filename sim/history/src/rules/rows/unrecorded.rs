@@ -20,7 +20,7 @@ use crate::cause::Job;
 use crate::compensation::is_money;
 use crate::history::History;
 use crate::operation::HostKind;
-use crate::outside::{OutsideWrite, effects};
+use crate::outside::{OutsideWrite, lasting_effects};
 use crate::purpose::Purpose;
 use crate::rows::kinds::with_statement;
 use crate::rows::{RowDifference, RowWrite, TableDifference, layout, suggests_log};
@@ -38,8 +38,8 @@ pub(in crate::rules) fn records<'a>(
     reference: &'a History,
     baseline: &Baseline,
 ) -> Vec<(&'a OutsideWrite, &'a RowWrite)> {
-    let mut lasting = effects(&reference.writes)
-        .filter(|effect| !effect.is_cancelled && effect.sending.kind == Some(HostKind::Server))
+    let mut lasting = lasting_effects(&reference.writes)
+        .filter(|effect| effect.sending.kind == Some(HostKind::Server))
         // The write after a payment page records the page, whether or not a buyer pays.
         .filter(|effect| !effect.write.invites_payment)
         .peekable();
@@ -67,9 +67,7 @@ pub(in crate::rules) fn records<'a>(
 
 /// The number of a run's effects on a route that were not taken back.
 fn landed(run: &History, model: &OutsideWrite) -> usize {
-    effects(&run.writes)
-        .filter(|effect| effect.route() == model.route() && !effect.is_cancelled)
-        .count()
+    lasting_effects(&run.writes).filter(|effect| effect.route() == model.route()).count()
 }
 
 /// The first effect on whose record the run and its reference disagree.
