@@ -143,10 +143,10 @@ const BANS: &[Ban] = &[
         word: "LazyLock",
         reason: "process-wide state outlives a run",
         directories: SIMULATED,
-        exceptions: &[
-            ("sim/history/src/check/anomaly.rs", "a field of one run's anomaly, in no static"),
-            ("sim/standin/src/provider/stripe/mod.rs", "a constant catalog that no run changes"),
-        ],
+        exceptions: &[(
+            "sim/standin/src/provider/stripe/mod.rs",
+            "a constant catalog that no run changes",
+        )],
     },
     Ban {
         word: "todo!",

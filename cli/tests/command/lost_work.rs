@@ -86,10 +86,12 @@ fn an_error_that_is_returned_or_recorded_loses_nothing() {
     require_python!();
     let holds = "rule work-finishes: holds";
     assert_run(shop("returns", "order", "").path(), REJECTED, 0, &[holds]);
-    let response = "takes the unusual response to `POST /orders` for the report";
-    assert_run(shop("says-so", "order", "").path(), REJECTED, 0, &[holds, response]);
-    let record = "takes `POST /alerts` to pay for the record";
-    assert_run(shop("alerts", "order", "").path(), REJECTED, 0, &[holds, record]);
+    assert_undecided(shop("says-so", "order", "").path(), REJECTED, "POST /charges");
+    assert_undecided(
+        shop("alerts", "order", "").path(),
+        REJECTED,
+        "POST /alerts request that only faults cause",
+    );
 }
 
 #[test]
@@ -105,8 +107,7 @@ fn a_host_or_a_known_failure_accepts_the_loss() {
 fn a_later_request_may_cancel_work_that_is_still_due() {
     require_python!();
     let rejected = "reject a request shop -> pay with HTTP 503 at POST /charges";
-    let note = "never took effect, because the later `POST /cancellations` came first";
-    assert_run(shop("later", "cancel", "").path(), rejected, 0, &[note]);
+    assert_undecided(shop("later", "cancel", "").path(), rejected, "POST /charges request missing");
     let killed = "kill shop, restart after 1s before POST /charges";
     assert_run(shop("later", "cancel", "").path(), killed, 1, &["its job must be stored"]);
 }

@@ -111,11 +111,10 @@ fn an_order_may_not_say_failed_once_its_charge_has_landed() {
     let parts = ["FAILS shop: effect-recorded", "this run | 1", "failed", "reference | 1", line];
     assert_run(shop("charges", "").path(), ERROR_AFTER_CHARGE, 1, &parts);
     for keys in [line, "needs-operator = { orders.state = ['failed', 3] }"] {
-        assert_run(shop("charges", keys).path(), ERROR_AFTER_CHARGE, 0, &["waited for a person"]);
+        assert_run(shop("charges", keys).path(), ERROR_AFTER_CHARGE, 0, &["HOLDS"]);
     }
     let rejected = "reject a request shop -> pay with HTTP 503 at POST /charges";
-    let parts = ["takes `INSERT orders` on shop for the record of that failure", "HOLDS"];
-    assert_run(shop("charges", "").path(), rejected, 0, &parts);
+    super::lost_work::assert_undecided(shop("charges", "").path(), rejected, "`failed`");
 }
 
 #[test]

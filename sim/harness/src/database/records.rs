@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use holdover_history::rules::rows::failed_states::ANY_VALUE;
+use holdover_history::rows::ANY_VALUE;
 use holdover_history::state::{Omission, PRESENCE, Record, Source};
 use wildmatch::WildMatch;
 

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use super::look::{Place, Settings};
 use super::rule::RuleId;
 use crate::cause::redelivery_behind;
 use crate::changes::{RecordVersions, RowVersions, Versions};
@@ -85,47 +84,10 @@ impl Anomaly {
         if is_repetition { redelivery_behind(run, &self.writes_in(run)) } else { None }
     }
 
-    /// How much of it the [comparison of outcomes](crate::outcome) sees.
-    pub fn visibility(&self, settings: &dyn Settings) -> Visibility {
-        let place = match &self.evidence {
-            _ if self.cleanup.is_some() => return Visibility::None,
-            Evidence::Ids(_) | Evidence::InspectedWrite { .. } => return Visibility::None,
-            Evidence::Write(write) | Evidence::Missing { write, .. } => {
-                Some(Place::StandIn(&write.host))
-            }
-            Evidence::Rows { violation, .. } => {
-                Some(Place::Table(&violation.table.role, &violation.table.path))
-            }
-            Evidence::State { violation, .. } => {
-                Some(Place::Records(&violation.difference.id.role))
-            }
-            _ => None,
-        };
-        match self.doubt {
-            Some(Doubt::Update | Doubt::NoEffect) => Visibility::None,
-            Some(Doubt::Recorded | Doubt::Missing | Doubt::Lagging)
-                if place.is_some_and(|place| settings.compares(place)) =>
-            {
-                Visibility::Whole
-            }
-            _ => Visibility::Partial,
-        }
-    }
-
     /// Whether it may still fail the run, or go away.
     pub(super) fn is_open(&self) -> bool {
         self.doubt.is_none() || self.may_be_mended
     }
-}
-
-/// How much of an anomaly the comparison of outcomes sees.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Visibility {
-    Whole,
-    /// The run may have it without any difference, as with a wrong date, or an effect whose row has a declared state.
-    Partial,
-    /// That comparison knows no ids or jobs. It neither counts repeatable requests, nor sees what a clean-up hides.
-    None,
 }
 
 /// What differs.

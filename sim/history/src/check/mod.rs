@@ -40,8 +40,9 @@ mod table;
 mod takeover;
 #[cfg(test)]
 mod tests;
+mod visibility;
 
-pub use anomaly::{Anomaly, Compared, Evidence, Retried, Stake, Stopped, Visibility};
+pub use anomaly::{Anomaly, Compared, Evidence, Retried, Stake, Stopped};
 pub use driver::Driver;
 pub use ending::Ending;
 pub use harm::Harm;
@@ -54,3 +55,4 @@ pub use references::{PartialOutput, Reference, References, Seed};
 pub use rule::{DefaultRule, RuleId};
 pub use table::{Setup, Stage};
 pub use takeover::Takeover;
+pub use visibility::Visibility;

@@ -242,7 +242,7 @@ impl<'a> Comparer<'a> {
                 .unpaired
                 .insert((*collection).clone(), unpaired.map(|entry| entry.outline()).collect());
             if let Declared::Differs { shares } = declared {
-                let open = pairing.pairs.iter().filter(|pair| pair.own.declared.is_empty());
+                let open = pairing.pairs.iter().filter(|pair| !pair.is_declared());
                 let off = open.flat_map(|pair| {
                     description::of_pair(collection, *pair, |field| {
                         !declared::is_off_by_share(*pair, field, shares)
@@ -270,7 +270,9 @@ impl<'a> Comparer<'a> {
                 precision: self.baseline.precisions().of(collection),
                 claims: &claims,
                 shifted_ids: &shifted_ids,
-                ended: ended.as_ref().map(|ended| (ended, Writers::of(reference, collection))),
+                ended: ended.as_ref().map(|ended| {
+                    (ended, [run, reference].map(|side| Writers::of(side, collection)))
+                }),
             };
             let mut counts = comparison.counts(pairing, &mut found.beside_declared);
             for drifting in drift.collections.get(collection).into_iter().flat_map(Counts::keys) {
@@ -362,8 +364,8 @@ struct CollectionComparison<'a, 'b> {
     precision: &'a Usual,
     claims: &'a Claims<'a, 'b>,
     shifted_ids: &'a ShiftedIds,
-    /// `None` if the run has no declared state.
-    ended: Option<(&'a EndedWorks<'a>, Writers<'a>)>,
+    /// With the writers in the run and in its reference. `None` if the run has no declared state.
+    ended: Option<(&'a EndedWorks<'a>, [Writers<'a>; 2])>,
 }
 
 impl CollectionComparison<'_, '_> {
@@ -377,12 +379,12 @@ impl CollectionComparison<'_, '_> {
             let mut differences =
                 description::of_pair(collection, pair, |field| self.may_differ(pair, field));
             if let Some((ended, writers)) = &self.ended {
-                let is_declared = !pair.own.declared.is_empty();
+                let is_declared = pair.is_declared();
                 differences.retain(|difference| {
                     if is_declared {
                         !ended.cover_field(writers, pair, &difference.field)
                     } else {
-                        difference.change != Change::Missing || !ended.own(writers, pair.usual)
+                        difference.change != Change::Missing || !ended.own(&writers[1], pair.usual)
                     }
                 });
                 let open =
@@ -405,9 +407,12 @@ impl CollectionComparison<'_, '_> {
                     all.extend(unusual);
                 }
             }
-            if let Some((ended, writers)) = self.ended.as_ref().filter(|_| !missing.is_empty()) {
+            if let Some((ended, [_, writers])) = self.ended.as_ref().filter(|_| !missing.is_empty())
+            {
                 // Masks hide which of several like items is missing, so only their number counts.
-                let own = usual.iter().filter(|entry| ended.own(writers, entry));
+                let own = usual
+                    .iter()
+                    .filter(|entry| ended.own(writers, entry) && !writers.only_update(entry));
                 missing = surplus(missing, own.map(|entry| &entry.fields), |entry| &entry.fields);
                 beside_declared.extend(missing.first().map(|_| whole(Change::Missing)));
             }

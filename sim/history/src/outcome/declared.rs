@@ -6,10 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use holdover_wire::Change;
+
 use super::contents::Entry;
 use super::pairing::Pair;
 use crate::history::History;
 use crate::rules::rows::amounts::{are_equal, is_off_by, sent};
+use crate::rules::rows::values::is_blank;
 use crate::snapshot::{Collection, CollectionKind, outer_field, row_key};
 use crate::state::Source;
 use crate::text::{group, surplus};
@@ -66,6 +69,13 @@ impl<'a> Writers<'a> {
             self.history.writes_of_act(*act).iter().any(|write| write.assigns(outer_field(field)))
         });
         acts
+    }
+
+    /// Whether a row existed before its writers changed it. It is then missing only if something has deleted it.
+    pub(super) fn only_update(&self, row: &Entry) -> bool {
+        let acts = self.of_item(row);
+        let mut writes = acts.iter().flat_map(|act| self.history.writes_of_act(*act)).peekable();
+        writes.peek().is_some() && writes.all(|write| write.access.change == Change::Set)
     }
 
     /// The work that has written it last, or else the one that its key and values name.
@@ -136,7 +146,12 @@ impl<'a> EndedWorks<'a> {
     }
 
     /// Whether a field of an item with a declared state may differ because of that.
-    pub(super) fn cover_field(&self, writers: &Writers<'_>, pair: Pair<'_>, field: &str) -> bool {
+    pub(super) fn cover_field(
+        &self,
+        [in_run, in_reference]: &[Writers<'_>; 2],
+        pair: Pair<'_>,
+        field: &str,
+    ) -> bool {
         let Pair { own, usual } = pair;
         if self.has_further_amount(pair, field) {
             return false;
@@ -150,18 +165,28 @@ impl<'a> EndedWorks<'a> {
         let works = self.reference.works();
         let is_of_other_work =
             |act: &usize| works.relation(&works.owners[*act], &self.works) == Relation::Apart;
-        self.works.is_empty()
-            || own.declared.iter().any(|state| state == field)
-            || !writers.of_column(usual, field).iter().any(is_of_other_work)
+        if own.declared.iter().any(|state| state == field) {
+            return true;
+        }
+        let setters = in_reference.of_column(usual, field);
+        // Without a missing write, the run has replaced what the row was given at first.
+        let has_value = usual.values(field).iter().any(|value| !is_blank(Some(value)));
+        if setters.is_empty() && has_value && !in_run.of_column(own, field).is_empty() {
+            return false;
+        }
+        self.works.is_empty() || !setters.iter().any(is_of_other_work)
     }
 
-    /// Whether a number exceeds its usual value by an amount that a client has sent. Each attempt may have added that.
+    /// Whether a number exceeds its usual value by itself, or by an amount that a client has sent. Each attempt may have added that.
     fn has_further_amount(&self, pair: Pair<'_>, field: &str) -> bool {
         /// A larger multiple is likelier to be chance.
         const ATTEMPTS_MAX: usize = 5;
         let Some([own, usual]) = numbers(pair, field) else { return false };
-        let is_sent = |amount: f64| amount > 1.0 && sent(self.run).contains(&amount.to_string());
-        usual > 0.0 && own > usual && is_off_by([own, usual], ATTEMPTS_MAX, is_sent)
+        let is_amount = |amount: f64| {
+            amount > 1.0
+                && (are_equal(amount, usual) || sent(self.run).contains(&amount.to_string()))
+        };
+        usual > 0.0 && own > usual && is_off_by([own, usual], ATTEMPTS_MAX, is_amount)
     }
 
     /// The indices of their requests. `None` unless a reference without those lacks just these works.

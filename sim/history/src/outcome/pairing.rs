@@ -26,6 +26,11 @@ pub(super) struct Pair<'a> {
 }
 
 impl Pair<'_> {
+    /// Whether the run's item has a declared state in the place of another.
+    pub(super) fn is_declared(&self) -> bool {
+        self.own.declared.iter().any(|field| self.own.values(field) != self.usual.values(field))
+    }
+
     /// The fields whose values differ.
     pub(super) fn fields(&self) -> impl Iterator<Item = &String> {
         let (own, usual) = (&self.own.fields, &self.usual.fields);
@@ -54,9 +59,9 @@ impl<'a> Pairing<'a> {
 
     /// The run's items that differ and have a declared state, each with the item whose place it takes.
     pub(super) fn declared(&self) -> impl Iterator<Item = (&'a Entry, Option<&'a Entry>)> {
-        let paired = self.pairs.iter().map(|pair| (pair.own, Some(pair.usual)));
-        let all = paired.chain(self.extra.iter().map(|entry| (*entry, None)));
-        all.filter(|(own, _)| !own.declared.is_empty())
+        let paired = self.pairs.iter().filter(|pair| pair.is_declared());
+        let extra = self.extra.iter().filter(|entry| !entry.declared.is_empty());
+        paired.map(|pair| (pair.own, Some(pair.usual))).chain(extra.map(|entry| (*entry, None)))
     }
 
     fn cancel<K: Ord>(&mut self, key: impl Fn(&'a Entry) -> K) {

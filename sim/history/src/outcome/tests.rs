@@ -123,6 +123,51 @@ fn a_declared_state_covers_its_row_and_missing_work_but_nothing_else() {
 }
 
 #[test]
+fn a_declared_state_covers_nothing_that_its_work_has_destroyed_or_doubled() {
+    let side = |tables: &str, writes: &[&str]| {
+        run(&tables.split("; ").collect::<Vec<_>>(), |script| {
+            for write in writes {
+                script.sql("web", write, 1);
+            }
+        })
+    };
+    let with = |order: &str, stock: &str| {
+        format!("orders: id state street fee, 1 {order}; stock: item count{stock}")
+    };
+    let shipping = [
+        "UPDATE orders SET fee | 495 id=1",
+        "UPDATE stock SET count | 8 item=mug",
+        "UPDATE orders SET state | paid id=1",
+    ];
+    let usual = baseline([(); 2].map(|()| side(&with("paid elm 495", ", mug 8"), &shipping)));
+    for (order, stock, write, expected) in [
+        ("declined elm 0", ", mug 8", "UPDATE orders SET state | declined id=1", ""),
+        (
+            "declined NULL 0",
+            ", mug 8",
+            "UPDATE orders SET street | NULL id=1",
+            "orders.street Unset",
+        ),
+        ("declined elm 990", ", mug 8", "UPDATE orders SET fee | 495 id=1", "orders.fee Higher"),
+        ("declined elm 0", "", "DELETE stock | item=mug", "stock Missing"),
+    ] {
+        assert_eq!(
+            words(compare(&side(&with(order, stock), &[write]), &usual).differences()),
+            expected
+        );
+    }
+}
+
+#[test]
+fn a_declared_state_that_the_reference_has_too_covers_nothing() {
+    let usual = "orders: id state told, 1 declined yes; mails: id, 1";
+    assert_eq!(
+        outcome("orders: id state told, 1 declined no; mails: id", [usual; 2]),
+        "mails Missing; orders.told Replaced no yes"
+    );
+}
+
+#[test]
 fn a_value_beside_the_name_of_a_credential_is_not_kept() {
     let usual = "settings: name value, smtp_password letmein";
     assert_eq!(

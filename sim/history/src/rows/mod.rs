@@ -21,7 +21,9 @@ pub(crate) mod write;
 pub(crate) use difference::has_grown_by;
 pub use difference::{Fields, RowDifference, TableDifference};
 pub use mask::TableId;
-pub use table::{Column, Extent, ROWS_MAX, Row, Table, date_of, names_table, suggests_log};
+pub use table::{
+    ANY_VALUE, Column, Extent, ROWS_MAX, Row, Table, date_of, names_table, suggests_log,
+};
 pub use tables::Tables;
 pub use teardown::teardown_ns;
 pub use write::{RowWrite, changes};

@@ -6,6 +6,9 @@ use holdover_standin::words;
 use holdover_wire::field_name;
 use jiff::civil::Date;
 
+/// Among the declared values of a column, it stands for any but `NULL`.
+pub const ANY_VALUE: &str = "*";
+
 /// The most rows that are read from one table.
 pub const ROWS_MAX: usize = 10_000;
 
@@ -40,10 +43,6 @@ pub struct Column {
 }
 
 impl Column {
-    pub(crate) fn waits_with(&self, value: Option<&String>) -> bool {
-        value.is_some_and(|value| self.waiting_values.contains(value))
-    }
-
     /// Whether its foreign key or its name says that it has the id of something.
     pub fn may_refer(&self) -> bool {
         let is_named = |word: &String| {

@@ -48,6 +48,12 @@ pub struct FieldDifference {
 }
 
 impl FieldDifference {
+    /// Whether each of the run's values equals one of the reference's apart from its times.
+    pub(crate) fn is_only_in_times(&self) -> bool {
+        let is_usual = |own: &Value| self.usual.iter().any(|usual| usual.timeless == own.timeless);
+        !self.own.is_empty() && self.own.len() == self.usual.len() && self.own.iter().all(is_usual)
+    }
+
     /// The run's number and the reference's for each value, if only numbers have changed.
     pub(crate) fn numbers(&self) -> Option<Vec<[f64; 2]>> {
         let sorted = |values: &[Value]| {

@@ -32,15 +32,9 @@ impl<'a> Jobs<'a> {
     pub fn of(history: &'a History) -> Self {
         let messages = Messages::of(history);
         let mut habits = Habits::learn(history, &messages);
-        let with_steps = |habits: &Habits| {
-            let mut all = claims(history, &messages, habits);
-            all.retain(|claim| !claim.steps.is_empty());
-            all
-        };
-        let mut claims = with_steps(&habits);
-        if logged_claims::learn(&mut habits, history, &messages, &claims) {
-            claims = with_steps(&habits);
-        }
+        logged_claims::learn(&mut habits, history, &messages);
+        let mut claims = claims(history, &messages, &habits);
+        claims.retain(|claim| !claim.steps.is_empty());
         // Before the first request, workers only set themselves up, unless their jobs were prepared.
         let is_requested =
             |claim: &Claim| history.operations[claim.call].end_ns() >= history.start_ns();

@@ -225,21 +225,43 @@ fn an_attempt_that_puts_the_stalled_job_back_after_its_own_is_no_successor() {
 
 #[test]
 fn the_log_shows_the_claim_of_a_worker_that_never_polls() {
-    let notified = |rows: &[u8]| {
+    const LOCK: &str = "SELECT jobs | state=10";
+    type Claiming = fn(&mut Script, &str, Option<u8>);
+    let notified = |take: Claiming, rows: &[u8]| {
         let mut usual = run(&[], |script| {
             for (worker, job) in [("a", 1), ("b", 2)] {
-                claim(script, worker, job, 1);
+                take(script, worker, Some(job));
                 finish(script, worker, job, 1);
-                script.sql(worker, CLAIM, 0);
+                take(script, worker, None);
             }
             script.wait(60);
         });
+        usual
+            .operations
+            .iter_mut()
+            .filter(|call| !call.writes)
+            .for_each(|call| call.is_idle = true);
         log_changes(&mut usual, rows);
-        Jobs::of(&usual).stalls()
+        Jobs::of(&usual).stalls().len()
     };
-    assert_eq!(notified(&[1, 1, 2, 2]), [[Stall { claim: 0, step: 1 }]]);
+    let at_once: Claiming = |script, worker, job| match job {
+        Some(job) => claim(script, worker, job, 1),
+        None => script.sql(worker, CLAIM, 0),
+    };
+    let in_two_steps: Claiming = |script, worker, job| {
+        script.sql(worker, LOCK, job.iter().count());
+        if let Some(job) = job {
+            script.returns(&format!("id={job}"));
+            script.sql(worker, &format!("UPDATE jobs SET worker = ? | id={job}"), 1);
+        }
+    };
+    let without_key: Claiming = |script, worker, job| script.sql(worker, CLAIM, job.iter().count());
+    assert_eq!(
+        [at_once, in_two_steps, without_key].map(|take| notified(take, &[1, 1, 2, 2])),
+        [1, 1, 0]
+    );
     // No row is changed again, so none was held.
-    assert!(notified(&[1, 3, 2, 4]).is_empty());
+    assert_eq!(notified(at_once, &[1, 3, 2, 4]), 0);
 }
 
 /// A poll that lists jobs, each with the answer to the request for it. An empty answer refuses the job.

@@ -1,59 +1,96 @@
 //! The claims that the log of changes shows, however a worker learns that there is a job.
 //!
-//! For example, a worker wakes up on a `NOTIFY`, so nothing recurs while it is idle. But one of its requests takes row 7 from
-//! `queued` to `running`, the worker then changes that row again, and another such request changes nothing. That request asks
-//! for work.
+//! For example, a worker wakes up on a `NOTIFY`, so nothing recurs while it is idle. But one of its requests returns the key
+//! of row 7, which it has not named. That request or a following one updates the row, and the worker later changes it again. The same
+//! question also gets no row at times. That request asks for work.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use super::claims::Claim;
-use super::habits::{Habit, Habits, is_of_server};
+use holdover_wire::Cell;
+
+use super::habits::{Habit, Habits, is_handling, is_of_server};
 use super::messages::{Messages, Target};
-use crate::changes::StoreChange;
+use crate::changes::{StoreChange, Values};
 use crate::history::History;
 use crate::text::group;
 
-/// Makes polls of the requests that start attempts outside those of `known`. Returns whether there was any.
-pub(crate) fn learn(
-    habits: &mut Habits,
-    usual: &History,
-    messages: &Messages<'_>,
-    known: &[Claim],
-) -> bool {
-    let operations = &usual.operations;
-    let of_attempts: BTreeSet<_> = known.iter().flat_map(Claim::calls).collect();
-    let is_free = |call: usize| {
-        is_of_server(&operations[call])
-            && habits.of(&operations[call]) == Some(&Habit::Step)
-            && !of_attempts.contains(&call)
-    };
-    let mut changes: Vec<(usize, &StoreChange)> = Vec::new();
-    for change in usual.changes.iter().filter(|change| !change.is_void()) {
-        changes.extend(change.call().map(|call| (call, &**change)));
+/// The requests of one host from a poll to the write that takes its row.
+const CLAIM_CALLS_MAX: usize = 8;
+
+/// The indices of operations.
+pub(crate) struct LoggedClaim {
+    /// It has returned the job's key.
+    poll: usize,
+    /// It has taken the job's row, and may be the poll itself.
+    pub(crate) write: usize,
+    /// The same question as the poll, without a job.
+    vain: usize,
+}
+
+pub(crate) fn of(history: &History) -> Vec<LoggedClaim> {
+    let operations = &history.operations;
+    let is_own = |call: &usize| is_of_server(&operations[*call]) && !is_handling(history, *call);
+    let held = held_rows(history, is_own);
+    if held.is_empty() {
+        return Vec::new();
     }
-    let writers: BTreeSet<_> = changes.iter().map(|(call, _)| *call).collect();
-    changes.retain(|(call, change)| is_free(*call) && !change.item.primary_key().is_empty());
-    let by_row = group(changes, |(call, change)| {
-        (&operations[*call].host.name, &change.store, &change.collection, &change.item)
+    let own = || (0..operations.len()).filter(is_own);
+    let by_host = group(own(), |call| &operations[*call].host.name);
+    let by_target = group(own(), |call| Target::of(&operations[*call]));
+    let (cells, messages) = (history.cells(), Messages::of(history));
+    let mut vain_polls = BTreeMap::new();
+    let claims = held.into_iter().filter_map(|(write, key)| {
+        let is_key = |cell: &Cell| key.values().flatten().any(|value| *value == cell.value);
+        let is_key_column =
+            |cell: &Cell| cell.column.as_ref().is_some_and(|name| key.contains_key(name));
+        let calls = &by_host[&operations[write].host.name];
+        let recent = calls[..calls.partition_point(|call| *call <= write)].iter().rev();
+        let poll = *recent.take(CLAIM_CALLS_MAX).find(|call| {
+            cells[**call].as_ref().is_some_and(|cells| {
+                cells.returned.iter().flatten().any(is_key)
+                    && !cells.conditions.iter().any(|cell| is_key_column(cell) && is_key(cell))
+            })
+        })?;
+        let vain = vain_polls.entry(Target::of(&operations[poll])).or_insert_with_key(|target| {
+            // A lookup asks for another value each time.
+            let question = messages.compared_words(poll);
+            let calls = &by_target[target];
+            let is_vain = |call: &usize| {
+                messages.answer(*call).is_some() && messages.returned_words(*call).is_empty()
+            };
+            let is_constant = calls.iter().all(|call| messages.compared_words(*call) == question);
+            calls.iter().copied().find(is_vain).filter(|_| is_constant)
+        });
+        Some(LoggedClaim { poll, write, vain: (*vain)? })
+    });
+    claims.collect()
+}
+
+/// The calls that have updated a row which their host changes again later, each with the key of one such row.
+fn held_rows(history: &History, is_wanted: impl Fn(&usize) -> bool) -> BTreeMap<usize, &Values> {
+    let mut updates: Vec<(usize, &StoreChange)> = Vec::new();
+    for change in &history.changes {
+        if change.before.is_some() && !change.is_void() && !change.item.primary_key().is_empty() {
+            updates.extend(change.call().filter(&is_wanted).map(|call| (call, &**change)));
+        }
+    }
+    let by_row = group(updates, |(call, change)| {
+        (&history.operations[*call].host.name, &change.store, &change.collection, &change.item)
     });
     // The changes of one transaction have one time, and no other worker could see a claim between them.
     let firsts = by_row.values().filter_map(|own| {
-        let ((call, first), (_, last)) = own.first().zip(own.last())?;
-        (first.before.is_some() && last.at_ns > first.at_ns).then(|| Target::of(&operations[*call]))
+        let (&(call, first), (_, last)) = own.first().zip(own.last())?;
+        (last.at_ns > first.at_ns).then(|| (call, first.item.primary_key()))
     });
-    let targets: BTreeSet<_> = firsts.collect();
-    let requests = (0..operations.len()).filter(|call| is_free(*call));
-    let mut requests = group(requests, |call| Target::of(&operations[*call]));
-    requests.retain(|target, _| targets.contains(target));
-    let mut has_learned = false;
-    for calls in requests.values() {
-        let mut unchanged = calls.iter().filter(|call| !writers.contains(*call));
-        if let Some(vain) = unchanged.find_map(|call| messages.answer(*call)) {
-            for call in calls {
-                habits.set(&operations[*call], Habit::Poll { vain: Some(vain.clone()) });
-            }
-            has_learned = true;
+    firsts.collect()
+}
+
+/// Makes polls of the requests that ask for work, unless their rhythm has shown what they are.
+pub(crate) fn learn(habits: &mut Habits, usual: &History, messages: &Messages<'_>) {
+    for LoggedClaim { poll, vain, .. } in of(usual) {
+        let poll = &usual.operations[poll];
+        if habits.of(poll) == Some(&Habit::Step) {
+            habits.set(poll, Habit::Poll { vain: messages.answer(vain) });
         }
     }
-    has_learned
 }

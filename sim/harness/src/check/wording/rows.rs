@@ -2,8 +2,8 @@
 
 use holdover_events::text::one_line;
 use holdover_history::check::Compared;
+use holdover_history::rows::ANY_VALUE;
 use holdover_history::rows::{RowWrite, TableDifference};
-use holdover_history::rules::rows::failed_states::ANY_VALUE;
 use holdover_history::rules::rows::{RowBreach, RowViolation};
 
 use super::row_table::{self, VALUE_CHARS_MAX};

@@ -64,6 +64,31 @@ fn a_state_that_no_reference_has_needs_review_unless_it_is_declared() {
 }
 
 #[test]
+fn a_declared_state_hides_no_date_of_another_row() {
+    let with = |state: &str, until: Option<&str>| {
+        let orders = format!("orders: number state, 701 {state}");
+        let plans = format!("plans: name until, ann {}", until.unwrap_or("2027-01-15"));
+        Arc::new(run(&[&orders, &plans], |script| {
+            script.request("POST /orders 701", Works, |script| {
+                script.sql("web", &format!("UPDATE orders SET state | {state} 701"), 1);
+                ""
+            });
+            script.request("POST /renewals ann", Works, |script| {
+                if let Some(until) = until {
+                    script.sql("web", &format!("UPDATE plans SET until | {until} ann"), 1);
+                }
+                ""
+            });
+        }))
+    };
+    let renewed = Some("2028-01-15");
+    let judge = |until| {
+        final_verdict(&Literal::new(&with("shipped", renewed), &[&with("declined", until)]))
+    };
+    assert_eq!([renewed, None].map(judge), ["", "review"]);
+}
+
+#[test]
 fn a_failure_that_is_overwritten_excuses_no_missing_row() {
     let import = |states: &[&str]| {
         let has_document = states == ["fine"];

@@ -1,5 +1,7 @@
 //! The writes with which workers take jobs. What they set is bookkeeping.
 
+use std::collections::BTreeSet;
+
 use holdover_standin::words;
 use holdover_wire::Change;
 
@@ -11,7 +13,7 @@ use crate::outside::OutsideWrite;
 use crate::rows::varying::day_of;
 use crate::rows::{RowWrite, TableDifference};
 use crate::text::{Words, is_name};
-use crate::work::Attempt;
+use crate::work::{Attempt, logged_claims};
 
 /// The claims of a reference.
 pub(in crate::rules) struct Claims {
@@ -21,7 +23,8 @@ pub(in crate::rules) struct Claims {
 }
 
 impl Claims {
-    /// A claim is a poll that has returned work, or else the next write to the table that the poll has read.
+    /// A claim is a poll that has returned work, or else the next write to the table that the poll has read. The log
+    /// shows those of a worker that never polls while it is idle.
     pub(in crate::rules) fn of(reference: &History) -> Self {
         let steps = reference.steps();
         let polls = steps.iter().enumerate().filter(|(_, step)| step.rhythm == Rhythm::Claim);
@@ -34,7 +37,13 @@ impl Claims {
             })
         });
         let in_files = reference.row_writes.iter().filter(|write| is_file_claim(write, reference));
-        Self { after_polls: claims.cloned().collect(), in_files: in_files.cloned().collect() }
+        let logged: BTreeSet<_> =
+            logged_claims::of(reference).iter().map(|claim| Some(claim.write)).collect();
+        let logged = reference.row_writes.iter().filter(|write| logged.contains(&write.call));
+        Self {
+            after_polls: claims.chain(logged).cloned().collect(),
+            in_files: in_files.cloned().collect(),
+        }
     }
 
     fn of_table<'a>(&'a self, table: &'a TableDifference) -> impl Iterator<Item = &'a RowWrite> {

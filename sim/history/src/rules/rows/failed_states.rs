@@ -2,11 +2,8 @@
 
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::rows::{Column, RowDifference, layout};
+use crate::rows::{ANY_VALUE, Column, RowDifference, layout};
 use crate::text::ASSUMED_STATES;
-
-/// Among the declared values of a column, it stands for any but `NULL`.
-pub const ANY_VALUE: &str = "*";
 
 fn is_declared_failure(column: &Column, value: &str) -> bool {
     column.failed_values.iter().any(|state| state == value || state == ANY_VALUE)
@@ -21,9 +18,10 @@ pub(super) fn failed_column(row: &RowDifference) -> Option<&str> {
     Some(&column.name)
 }
 
-/// Whether it waits for a person.
+/// Whether it waits for a person, unlike the reference's row.
 pub(super) fn waits(row: &RowDifference) -> bool {
-    row.own.iter().flatten().any(|(column, value)| column.waits_with(value.as_ref()))
+    row.differing_fields()
+        .any(|(column, value)| column.waiting_values.iter().any(|state| state == value))
 }
 
 /// Whether the user has declared its state.
@@ -32,7 +30,7 @@ pub(super) fn is_declared(row: &RowDifference) -> bool {
 }
 
 /// Whether it waits, or has failed. A further row that says `error` may only be a line in a log.
-pub(super) fn has_ended(row: &RowDifference) -> bool {
+pub(crate) fn has_ended(row: &RowDifference) -> bool {
     waits(row) || row.usual.is_some() && failed_column(row).is_some()
 }
 

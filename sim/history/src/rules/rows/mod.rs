@@ -22,7 +22,7 @@ pub mod times;
 mod token;
 mod unfinished;
 mod unrecorded;
-mod values;
+pub(crate) mod values;
 
 use std::collections::BTreeSet;
 

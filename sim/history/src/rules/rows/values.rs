@@ -57,7 +57,7 @@ pub(super) fn breach(rows: &[RowDifference], evidence: &Evidence<'_>) -> Option<
 }
 
 /// Whether a value may stand for no holder, no time or no flag.
-pub(super) fn is_blank(value: Option<&str>) -> bool {
+pub(crate) fn is_blank(value: Option<&str>) -> bool {
     value.is_none_or(|value| {
         matches!(value, "" | "f" | "false")
             || value.parse::<f64>().is_ok_and(|number| number <= 0.0)
