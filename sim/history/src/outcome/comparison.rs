@@ -380,9 +380,13 @@ impl CollectionComparison<'_, '_> {
                 description::of_pair(collection, pair, |field| self.may_differ(pair, field));
             if let Some((ended, writers)) = &self.ended {
                 let is_declared = pair.is_declared();
+                let is_damage = |one: &mut Difference| {
+                    is_declared && ended.have_damaged(writers, pair, &one.field)
+                };
+                all.extend(differences.extract_if(.., is_damage));
                 differences.retain(|difference| {
                     if is_declared {
-                        !ended.cover_field(writers, pair, &difference.field)
+                        !ended.cover_field(&writers[1], pair, &difference.field)
                     } else {
                         difference.change != Change::Missing || !ended.own(&writers[1], pair.usual)
                     }

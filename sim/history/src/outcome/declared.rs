@@ -146,16 +146,8 @@ impl<'a> EndedWorks<'a> {
     }
 
     /// Whether a field of an item with a declared state may differ because of that.
-    pub(super) fn cover_field(
-        &self,
-        [in_run, in_reference]: &[Writers<'_>; 2],
-        pair: Pair<'_>,
-        field: &str,
-    ) -> bool {
+    pub(super) fn cover_field(&self, writers: &Writers<'_>, pair: Pair<'_>, field: &str) -> bool {
         let Pair { own, usual } = pair;
-        if self.has_further_amount(pair, field) {
-            return false;
-        }
         // A list has the states of several works, and each accounts for its share of the values.
         let work_count = usual.values(&own.declared[0]).len();
         if work_count > 1 {
@@ -165,16 +157,24 @@ impl<'a> EndedWorks<'a> {
         let works = self.reference.works();
         let is_of_other_work =
             |act: &usize| works.relation(&works.owners[*act], &self.works) == Relation::Apart;
-        if own.declared.iter().any(|state| state == field) {
-            return true;
-        }
-        let setters = in_reference.of_column(usual, field);
-        // Without a missing write, the run has replaced what the row was given at first.
-        let has_value = usual.values(field).iter().any(|value| !is_blank(Some(value)));
-        if setters.is_empty() && has_value && !in_run.of_column(own, field).is_empty() {
-            return false;
-        }
-        self.works.is_empty() || !setters.iter().any(is_of_other_work)
+        self.works.is_empty()
+            || own.declared.iter().any(|state| state == field)
+            || !writers.of_column(usual, field).iter().any(is_of_other_work)
+    }
+
+    /// Whether a field of such an item has been doubled or overwritten, which no missing write explains.
+    pub(super) fn have_damaged(
+        &self,
+        [in_run, in_reference]: &[Writers<'_>; 2],
+        pair: Pair<'_>,
+        field: &str,
+    ) -> bool {
+        let Pair { own, usual } = pair;
+        let is_overwritten = own.declared.iter().all(|state| state != field)
+            && usual.values(field).iter().any(|value| !is_blank(Some(value)))
+            && in_reference.of_column(usual, field).is_empty()
+            && !in_run.of_column(own, field).is_empty();
+        is_overwritten || self.has_further_amount(pair, field)
     }
 
     /// Whether a number exceeds its usual value by itself, or by an amount that a client has sent. Each attempt may have added that.

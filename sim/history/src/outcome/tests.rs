@@ -126,9 +126,12 @@ fn a_declared_state_covers_its_row_and_missing_work_but_nothing_else() {
 fn a_declared_state_covers_nothing_that_its_work_has_destroyed_or_doubled() {
     let side = |tables: &str, writes: &[&str]| {
         run(&tables.split("; ").collect::<Vec<_>>(), |script| {
-            for write in writes {
-                script.sql("web", write, 1);
-            }
+            script.request("POST /orders 1", Link::Works, |script| {
+                for write in writes {
+                    script.sql("web", write, 1);
+                }
+                ""
+            });
         })
     };
     let with = |order: &str, stock: &str| {
@@ -151,10 +154,13 @@ fn a_declared_state_covers_nothing_that_its_work_has_destroyed_or_doubled() {
         ("declined elm 990", ", mug 8", "UPDATE orders SET fee | 495 id=1", "orders.fee Higher"),
         ("declined elm 0", "", "DELETE stock | item=mug", "stock Missing"),
     ] {
-        assert_eq!(
-            words(compare(&side(&with(order, stock), &[write]), &usual).differences()),
-            expected
-        );
+        let own = side(&with(order, stock), &[write]);
+        let without = Arc::new(side("orders: id state street fee; stock: item count, mug 9", &[]));
+        let comparer = Comparer::new(&usual, &|_, _| true);
+        let found = comparer.compare_beside(&own, &usual.runs[0], &Found::default(), &|_| {
+            Some(Arc::clone(&without))
+        });
+        assert_eq!(words(found.differences()), expected);
     }
 }
 
