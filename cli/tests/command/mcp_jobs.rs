@@ -77,13 +77,13 @@ fn the_takeover_is_a_core_fault_and_a_checklist() {
 fn the_recorded_failure_of_a_job_excuses_no_other_job() {
     let loss = "lose a request worker-1 -> routing before POST /upstreams";
     let setup = "setup = [{ tool = 'set_route', arguments = { rule = '', upstream = '' } }], url =";
-    for (mode, code, expected) in [
-        ("gives-up", 0, "takes `POST /fail` to adapter for the record of that failure"),
-        ("gives-up-all", 1, "FAILS jobs: work-finishes"),
-    ] {
+    let [own, all] = ["gives-up", "gives-up-all"].map(|mode| {
         let folder = routing(mode, "");
         let path = folder.path().join("holdover.toml");
         fs::write(&path, fs::read_to_string(&path).unwrap().replace("url =", setup)).unwrap();
-        assert_has(&run(&folder, loss, code), expected);
-    }
+        folder
+    });
+    run(&own, loss, 0);
+    fs::rename(own.path().join("seeds"), all.path().join("seeds")).unwrap();
+    super::lost_work::assert_undecided(all.path(), loss, "(several)");
 }

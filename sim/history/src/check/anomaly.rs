@@ -8,6 +8,7 @@ use crate::changes::{RecordVersions, RowVersions, Versions};
 use crate::comparison::Difference;
 use crate::history::History;
 use crate::operation::Operation;
+use crate::outcome::Times;
 use crate::outside::OutsideWrite;
 use crate::rows::TableDifference;
 use crate::rules::ids::IdViolation;
@@ -24,6 +25,8 @@ pub struct Anomaly {
     pub rule: RuleId,
     pub evidence: Evidence,
     pub doubt: Option<Doubt>,
+    /// Whether several writes are missing. A run of MCP agents has no other outcome that shows that.
+    pub times: Times,
     /// Whether waiting could remove it, as a refund removes a second charge.
     pub may_be_mended: bool,
     /// The retry after which it shows, if it follows one.
@@ -47,7 +50,15 @@ pub struct Retried {
 impl Anomaly {
     pub(super) fn new(rule: impl Into<RuleId>, evidence: Evidence, doubt: Option<Doubt>) -> Self {
         let may_be_mended = !matches!(doubt, Some(Doubt::Recorded | Doubt::OtherResponse));
-        Self { rule: rule.into(), evidence, doubt, may_be_mended, retry: None, cleanup: None }
+        Self {
+            rule: rule.into(),
+            evidence,
+            doubt,
+            times: Times::Once,
+            may_be_mended,
+            retry: None,
+            cleanup: None,
+        }
     }
 
     /// The indices of the run's operations that have made the wrong writes, as far as they are known.

@@ -11,6 +11,7 @@ use super::rule::DefaultRule;
 use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::history::History;
+use crate::outcome::Times;
 use crate::outside::OutsideWrite;
 use crate::rules::rows::failed_states;
 use crate::rules::stoppage::{self, Ending, Trace};
@@ -119,7 +120,14 @@ pub(super) fn explain(
         doubt = Some(Doubt::Recorded);
     }
     if doubt == Some(Doubt::Recorded) {
-        return Ok(vec![of_write(missing[0], doubt)]);
+        let counted = missing.iter().map(|write| {
+            let is_several = finishes::shortfall(run, reference, write.route()) > 1;
+            Anomaly {
+                times: if is_several { Times::Several } else { Times::Once },
+                ..of_write(write, doubt)
+            }
+        });
+        return Ok(counted.collect());
     }
     if stoppage.stops.is_empty() {
         // Nothing shows where the work has stopped, but it may still finish.

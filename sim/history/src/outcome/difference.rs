@@ -171,6 +171,13 @@ impl Outcome {
         Self { client: Client::SawSuccess, differences: subjects.into_iter().map(of).collect() }
     }
 
+    /// The same, if each of its differences occurs that often.
+    #[must_use]
+    pub fn occurring(self, times: Times) -> Self {
+        let differences = self.differences.into_iter().map(|one| Difference { times, ..one });
+        Self { differences: differences.collect(), ..self }
+    }
+
     /// Whether the comparison has found it.
     pub fn is_of_data(&self) -> bool {
         self.differences.iter().any(|one| one.kind != Kind::Check)

@@ -90,6 +90,12 @@ pub fn missing<'a>(
     missing
 }
 
+/// How many fewer items a run has sent to a route than its reference.
+pub(crate) fn shortfall(history: &History, reference: &History, route: &str) -> usize {
+    let count = |run| landed(run).get(route).map_or(0, |writes| item_count(writes));
+    count(reference).saturating_sub(count(history))
+}
+
 /// The number of items in each list of some effects.
 fn list_sizes<'a>(writes: &[&'a OutsideWrite]) -> BTreeMap<&'a str, usize> {
     let mut sizes = BTreeMap::new();

@@ -113,7 +113,8 @@ impl Wording<'_> {
         let Words { host, subject, problem, .. } = self.words(anomaly);
         let secrets = self.world.secrets();
         let evidence = secrets.mask_displayed(&problem.to_string());
-        let outcome = Outcome::of_check(&host, &subject, Change::InDoubt(doubt));
+        let outcome =
+            Outcome::of_check(&host, &subject, Change::InDoubt(doubt)).occurring(anomaly.times);
         Doubted {
             outcome: outcome::without_secrets(outcome, &secrets),
             doubt,
