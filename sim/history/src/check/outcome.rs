@@ -13,6 +13,7 @@ use crate::state::Coverage;
 
 /// The default is the outcome of a check that does not apply.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub struct Outcome {
     /// Each rule that applies, and whether this run could have broken it.
     pub(super) rules: Vec<(RuleId, Result<(), NotJudged>)>,

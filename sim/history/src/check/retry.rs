@@ -339,17 +339,15 @@ impl Comparison<'_> {
             anomaly.retry = Some(Arc::clone(&account));
             anomaly.cleanup = failed.cleanup.as_ref().map(|cleanup| cleanup.label().into());
         }
-        let confirmation = (look.moment != Moment::Early).then_some(Seed::Own { until: None });
+        Ok(comparison.outcome(anomalies))
+    }
+
+    fn outcome(&self, anomalies: Vec<Anomaly>) -> Outcome {
+        let confirmation = (self.look.moment != Moment::Early).then_some(Seed::Own { until: None });
         // A row with a declared state has no anomaly.
         let has_given_up = anomalies.is_empty()
             || anomalies.iter().any(|anomaly| anomaly.rule != DefaultRule::SameData.into());
-        Ok(Outcome {
-            anomalies,
-            confirmation,
-            has_given_up,
-            is_settled: true,
-            ..Outcome::default()
-        })
+        Outcome { anomalies, confirmation, has_given_up, is_settled: true, ..Outcome::default() }
     }
 
     /// The differences from the reference that explains the run best.

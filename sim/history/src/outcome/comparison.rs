@@ -242,17 +242,8 @@ impl<'a> Comparer<'a> {
                 .unpaired
                 .insert((*collection).clone(), unpaired.map(|entry| entry.outline()).collect());
             if let Declared::Differs { shares } = declared {
-                let open = pairing.pairs.iter().filter(|pair| !pair.is_declared());
-                let off = open.flat_map(|pair| {
-                    description::of_pair(collection, *pair, |field| {
-                        !declared::is_off_by_share(*pair, field, shares)
-                    })
-                });
-                found.off_by_share.insert(
-                    (*collection).clone(),
-                    off.filter(|one| matches!(one.change, Change::Higher | Change::Lower))
-                        .collect(),
-                );
+                let off = declared::off_by_share(collection, pairing, shares);
+                found.off_by_share.insert((*collection).clone(), off);
                 continue;
             }
             for (own, usual) in pairing.declared() {

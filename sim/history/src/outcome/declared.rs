@@ -9,7 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use holdover_wire::Change;
 
 use super::contents::Entry;
-use super::pairing::Pair;
+use super::description;
+use super::difference::{self, Difference};
+use super::pairing::{Pair, Pairing};
 use crate::history::History;
 use crate::rules::rows::amounts::{are_equal, is_off_by, sent};
 use crate::rules::rows::values::is_blank;
@@ -206,9 +208,23 @@ pub(super) fn shared_amounts(reference: &History) -> Vec<f64> {
     shared.filter_map(|(word, _)| word.parse().ok()).filter(|amount| *amount > 1.0).collect()
 }
 
-pub(super) fn is_off_by_share(pair: Pair<'_>, field: &str, shares: &[f64]) -> bool {
+/// The numbers of items without a declared state that are off by one of the `shares`.
+pub(super) fn off_by_share(
+    collection: &Collection,
+    pairing: &Pairing<'_>,
+    shares: &[f64],
+) -> Vec<Difference> {
     let is_share = |step: f64| shares.iter().any(|share| are_equal(*share, step));
-    numbers(pair, field).is_some_and(|numbers| is_off_by(numbers, 1, is_share))
+    let mut all = Vec::new();
+    for pair in pairing.pairs.iter().filter(|pair| !pair.is_declared()) {
+        let is_off = |field: &str| {
+            numbers(*pair, field).is_some_and(|numbers| is_off_by(numbers, 1, is_share))
+        };
+        all.extend(description::of_pair(collection, *pair, |field| !is_off(field)));
+    }
+    // Another status of a read is no number.
+    all.retain(|one| one.change != difference::Change::Replaced);
+    all
 }
 
 /// The only value of a field on each side, if both are numbers.

@@ -37,7 +37,7 @@ pub(crate) fn of(history: &History) -> Vec<LoggedClaim> {
     let own = || (0..operations.len()).filter(is_own);
     let by_host = group(own(), |call| &operations[*call].host.name);
     let by_target = group(own(), |call| Target::of(&operations[*call]));
-    let (cells, messages) = (history.cells(), Messages::of(history));
+    let messages = Messages::of(history);
     let mut vain_polls = BTreeMap::new();
     let claims = held.into_iter().filter_map(|(write, key)| {
         let is_key = |cell: &Cell| key.values().flatten().any(|value| *value == cell.value);
@@ -46,9 +46,9 @@ pub(crate) fn of(history: &History) -> Vec<LoggedClaim> {
         let calls = &by_host[&operations[write].host.name];
         let recent = calls[..calls.partition_point(|call| *call <= write)].iter().rev();
         let poll = *recent.take(CLAIM_CALLS_MAX).find(|call| {
-            cells[**call].as_ref().is_some_and(|cells| {
-                cells.returned.iter().flatten().any(is_key)
-                    && !cells.conditions.iter().any(|cell| is_key_column(cell) && is_key(cell))
+            history.cells()[**call].as_ref().is_some_and(|values| {
+                values.returned.iter().flatten().any(is_key)
+                    && !values.conditions.iter().any(|cell| is_key_column(cell) && is_key(cell))
             })
         })?;
         let vain = vain_polls.entry(Target::of(&operations[poll])).or_insert_with_key(|target| {

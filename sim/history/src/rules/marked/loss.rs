@@ -158,7 +158,7 @@ impl<'a, M: Mark> Comparison<'a, M> {
                 match first_stopped.map(|first| (first, without_stopped.as_deref())) {
                     Some((_, Some(without))) if count(without) <= count(&made) => continue,
                     Some((first, None)) if first < call => {
-                        lost.push((missing.clone(), Some(Doubt::OtherCall)))
+                        lost.push((missing.clone(), Some(Doubt::OtherCall)));
                     }
                     _ => lost.push((missing.clone(), None)),
                 }

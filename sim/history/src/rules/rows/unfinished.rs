@@ -166,9 +166,8 @@ fn lacks_result(row: &RowDifference, lacking: &[&RowWrite]) -> bool {
     let is_result = |column: &String| {
         let usual = row.values_of(column)[1];
         let is_date = usual.and_then(date_of).is_some();
-        !values::is_blank(usual)
-            && !values::has_near_times(row, column)
-            && !(row.differs_in_number(column) && row.may_have_id_in(column))
+        let is_other_id = row.differs_in_number(column) && row.may_have_id_in(column);
+        !(values::is_blank(usual) || values::has_near_times(row, column) || is_other_id)
             && lacking.iter().any(|write| {
                 write.access.change != Change::Set || write.may_change(column, is_date)
             })
