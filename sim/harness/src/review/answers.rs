@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 use std::{fmt, slice};
 
-use holdover_history::outcome::{Change, Client, Difference, Outcome};
+use holdover_history::outcome::{Change, Client, Difference, Outcome, Times};
 use serde::{Deserialize, Serialize};
 use wildmatch::WildMatch;
 
@@ -191,12 +191,15 @@ impl Answers {
         decision: Decision,
     ) -> impl Iterator<Item = (&'a Outcome, Outcome)> {
         let own = self.decisions.iter().filter(move |(_, (own, _))| *own == decision);
-        own.map(|(stored, _)| (stored, self.without_bookkeeping(stored))).filter(|(_, part)| {
-            let occurs = |one| whole.differences.iter().any(|other| is_alike(one, other));
-            [whole.client, Client::SawSuccess].contains(&part.client)
-                && !part.differences.is_empty()
-                && part.differences.iter().all(occurs)
-        })
+        own.map(|(stored, _)| (stored, self.without_bookkeeping(stored))).filter(
+            move |(_, part)| {
+                let occurs = |one| whole.differences.iter().any(|other| is_alike(one, other));
+                [whole.client, Client::SawSuccess].contains(&part.client)
+                    && !part.differences.is_empty()
+                    && part.differences.iter().all(occurs)
+                    && (decision == Decision::Bug || !has_fewer_records(whole, part))
+            },
+        )
     }
 }
 
@@ -209,6 +212,18 @@ fn brief(outcome: &Outcome) -> String {
 /// Whether two differences are equal apart from their counts.
 fn is_alike(one: &Difference, other: &Difference) -> bool {
     *one == Difference { times: one.times, ..other.clone() }
+}
+
+/// Whether an outcome has lost as much as an `accepted` one, with less to show for it. Two failed orders explain two missing
+/// labels, but one does not.
+fn has_fewer_records(whole: &Outcome, accepted: &Outcome) -> bool {
+    let is_fewer = |one: &Difference| {
+        one.times > Times::Once
+            && whole.differences.contains(&Difference { times: Times::Once, ..one.clone() })
+    };
+    let (losses, records): (Vec<_>, Vec<_>) =
+        accepted.differences.iter().partition(|one| one.change == Change::Missing);
+    records.into_iter().any(is_fewer) && !losses.into_iter().all(is_fewer)
 }
 
 /// An answer about several items covers one, but no number of answers about one item covers several.

@@ -44,6 +44,19 @@ fn accepting(all: &[&str]) -> Answers {
 }
 
 #[test]
+fn fewer_records_of_failure_explain_only_fewer_losses() {
+    let answers = accepting(&["labels+ orders.failures+", "bike van jobs.failures+"]);
+    for (places, is_accepted) in [
+        ("labels orders.failures", true),
+        ("labels orders.failures+", true),
+        ("labels+ orders.failures", false),
+        ("bike van jobs.failures", false),
+    ] {
+        assert_eq!(answers.open_part(&succeeded(places)).is_none(), is_accepted, "{places}");
+    }
+}
+
+#[test]
 fn an_answer_covers_whole_outcomes_and_their_unions() {
     let answers = accepting(&["parcels orders.failures", "mails orders.failures", "stock.count+"]);
     for (places, is_accepted) in [
