@@ -37,3 +37,5 @@ mod wire;
 pub use holdover_engine::world;
 use holdover_engine::{evidence, fault, fs, interface, random, time};
 pub use system::system;
+#[doc(hidden)]
+pub use wire::role_of;

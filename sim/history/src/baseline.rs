@@ -4,22 +4,19 @@
 //! heartbeats, is not compared. An *intent* is an operation and its parameters without those parts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use holdover_standin::words;
 
 use crate::comparison::{RecordMasks, is_generated, replace_words};
+use crate::diff::layout::Layout;
 use crate::duplicate;
 use crate::history::History;
 use crate::operation::SiteName;
-use crate::outcome::precision::Precisions;
 use crate::outside::{OutsideWrite, effects, lasting};
 use crate::rows::housekeeping;
 use crate::rows::kinds::WriteKinds;
-use crate::rows::layout::Layout;
-use crate::rows::mask::{TableId, id_of};
-use crate::rows::table::Table;
-use crate::state::layout::Layout as StateLayout;
+use crate::rows::table::{Table, TableId, id_of};
 use crate::state::writes::steady_sites;
 use crate::text::{common, group};
 use crate::workload::Workload;
@@ -38,9 +35,7 @@ pub struct Baseline {
     pub(crate) layout: Layout,
     pub(crate) housekeeping: BTreeSet<TableId>,
     pub(crate) write_kinds: WriteKinds,
-    pub(crate) state: StateLayout,
     pub(crate) steady_sites: BTreeSet<SiteName>,
-    precisions: OnceLock<Precisions>,
 }
 
 impl Baseline {
@@ -53,7 +48,7 @@ impl Baseline {
         let guessed: Vec<_> = runs.iter().map(|run| &run.guessed[..]).collect();
         let housekeeping = housekeeping::tables(&runs);
         let mut layout = Layout::learn(&runs);
-        layout.compared.retain(|table, _| !housekeeping.contains(table));
+        layout.retain_fixed_tables(|table| !housekeeping.contains(table));
         Self {
             effects: Classes::learn(&writes),
             guessed: Classes::learn(&guessed),
@@ -62,26 +57,19 @@ impl Baseline {
             layout,
             housekeeping,
             write_kinds: WriteKinds::learn(&runs),
-            state: StateLayout::learn(&runs),
             steady_sites: steady_sites(&runs),
-            precisions: OnceLock::new(),
             runs,
         }
     }
 
-    /// Only the outcomes need them.
-    pub(crate) fn precisions(&self) -> &Precisions {
-        self.precisions.get_or_init(|| Precisions::learn(&self.runs, &self.state))
-    }
-
     /// The columns of a compared table whose values may be in any of its rows.
-    pub fn movable_columns(&self, table: &Table) -> &[String] {
-        self.layout.movable_columns(&id_of(table))
+    pub fn movable_columns(&self, table: &Table) -> Vec<String> {
+        self.layout.of_table(&id_of(table)).movable.clone()
     }
 
     /// Whether a table is compared only by the rows that all runs have.
     pub fn omits_rows(&self, table: &Table) -> bool {
-        self.layout.omits_rows(&id_of(table))
+        self.layout.of_table(&id_of(table)).steady.is_some()
     }
 
     /// Whether the runs end with such a value in a column. Otherwise they do not show whether it is random.

@@ -323,6 +323,11 @@ impl History {
         keys
     }
 
+    /// The Unix time at which it has started.
+    pub(crate) fn start_unix_s(&self) -> i64 {
+        (self.start_unix_ns / 1_000_000_000).cast_signed()
+    }
+
     /// The duration of the run.
     pub fn end_ns(&self) -> u64 {
         self.end_ns

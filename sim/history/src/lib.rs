@@ -17,6 +17,7 @@ mod clocks;
 #[doc(hidden)]
 pub mod comparison;
 mod compensation;
+mod diff;
 mod duplicate;
 mod history;
 mod operation;

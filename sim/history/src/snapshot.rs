@@ -76,10 +76,6 @@ pub(crate) struct Items {
     pub(crate) omission: Option<Omission>,
     /// The time that each key with an expiry had left.
     pub(crate) ttls_ns: BTreeMap<Arc<str>, u64>,
-    /// For each key, file or answer, the path of each value that the user has declared as a state.
-    pub(crate) declared: BTreeMap<String, Vec<String>>,
-    /// The number of slashes at the start of a file's path that only say where the project is.
-    pub(crate) project_depth: usize,
 }
 
 impl Items {
@@ -96,23 +92,18 @@ pub(crate) struct Snapshot {
 impl Snapshot {
     /// `now_s` is near the clocks of the run.
     pub(crate) fn of(history: &History, now_s: i64) -> Self {
-        Self::of_parts(history, history.tables.iter().flatten(), history.state.as_ref(), now_s)
-    }
-
-    /// The stand-ins of a history, with some of its tables and a view of its state.
-    pub(crate) fn of_parts<'a>(
-        history: &History,
-        tables: impl IntoIterator<Item = &'a Table>,
-        state: Option<&State>,
-        now_s: i64,
-    ) -> Self {
-        let mut snapshot = Self { collections: BTreeMap::new(), now_s };
-        for table in tables {
+        let mut snapshot = Self::of_stand_ins(history, now_s);
+        for table in history.tables.iter().flatten() {
             snapshot.add_table(table);
         }
-        if let Some(state) = state {
+        if let Some(state) = &history.state {
             snapshot.add_records(state);
         }
+        snapshot
+    }
+
+    pub(crate) fn of_stand_ins(history: &History, now_s: i64) -> Self {
+        let mut snapshot = Self { collections: BTreeMap::new(), now_s };
         snapshot.add_writes(history);
         snapshot
     }
@@ -200,7 +191,7 @@ impl Snapshot {
     /// A queue's own keys count here, and so do those that expire.
     fn add_records(&mut self, state: &State) {
         for (id, records) in &state.collections {
-            if !matches!(records.omission, None | Some(Omission::Queue | Omission::Expires)) {
+            if !records.omission.is_none_or(Omission::has_content) {
                 continue;
             }
             for (field, values) in &records.fields {
@@ -213,14 +204,6 @@ impl Snapshot {
                     let own = self.value(&value.text);
                     let items = self.collections.entry(collection).or_default();
                     items.omission = items.omission.or(records.omission);
-                    items.project_depth = id.project_depth();
-                    if value.is_declared {
-                        items
-                            .declared
-                            .entry(value.record.to_string())
-                            .or_default()
-                            .push(field.clone());
-                    }
                     if let Some(ttl_ns) = records.ttls_ns.get(&value.record) {
                         items.ttls_ns.insert(Arc::clone(&value.record), *ttl_ns);
                     }

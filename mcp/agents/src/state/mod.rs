@@ -13,7 +13,10 @@ use std::sync::Arc;
 
 use holdover::fault::FaultKind;
 use holdover::world::{Record, World};
+use holdover_harness::role_of;
 use holdover_harness::rule::{self, Absence, Broken, Demand, Judge, Subscription, with_remedies};
+use holdover_history::check::{Complaint, Inspected};
+use holdover_history::rules::Doubt;
 use serde_json::Value;
 
 use crate::advice;
@@ -32,9 +35,6 @@ use crate::tool::Tool;
 use call_log::{CallLog, Entry};
 use reference::{References, Step};
 use search::{Difference, Explanation, Search};
-
-/// A job rightly counts its attempts or records a failure. Its writes to stand-ins are still checked.
-const JOB_RECORD: &str = "only the record of a job differs";
 
 /// A read as the reference runs make it, and as this run did.
 struct Read {
@@ -57,6 +57,8 @@ pub(crate) struct StateCheck {
     compared: BTreeSet<String>,
     /// The reason why this run's state could not be judged.
     obstacle: Option<&'static str>,
+    /// The difference of the latest review that is no direct evidence.
+    doubt: Option<Complaint>,
 }
 
 impl StateCheck {
@@ -78,6 +80,7 @@ impl StateCheck {
             observed: Rc::default(),
             compared: BTreeSet::new(),
             obstacle: None,
+            doubt: None,
         }
     }
 
@@ -136,6 +139,12 @@ impl StateCheck {
         let problem = format!("{repeat}: {} is unsafe to retry. {evidence}", call.tool);
         let others = advice::also_unsafe(&self.survey, &self.listing, &call.tool);
         (SAFE_TO_RETRY, with_remedies(&problem, &[&format!("{}.", Tool::RETRY_REMEDY), &others]))
+    }
+
+    fn complaint(&self, doubt: Doubt, read: &Read, explanation: String) -> Complaint {
+        let server = self.options.servers.first().map_or_default(|host| role_of(host).into());
+        let guess = Some((doubt, Inspected::Read { server, tool: read.sent.tool.clone() }));
+        Complaint { rule: DONE_ONCE.into(), explanation, remedies: Vec::new(), guess }
     }
 
     /// Names an acknowledged call whose unique string is missing, if there is one.
@@ -242,7 +251,12 @@ impl Judge for StateCheck {
         };
         let (result, is_compared) = match explanation {
             Explanation::Permitted(is_compared) => (Ok(()), is_compared),
-            Explanation::Unknown(obstacle) => {
+            Explanation::Unknown(obstacle, difference) => {
+                let (read, explanation) = match &difference {
+                    Some(difference) => (difference.read, evidence(difference)),
+                    None => (0, format!("The state was not compared, because {obstacle}.")),
+                };
+                self.doubt = Some(self.complaint(Doubt::UntriedOrder, reads[read], explanation));
                 self.obstacle = Some(obstacle);
                 return Ok(());
             }
@@ -251,11 +265,13 @@ impl Judge for StateCheck {
                 let all = calls.iter().map(|call| self.repeated(&entries[*call], &evidence));
                 (all.min_by_key(|(rule, _)| *rule == DONE_ONCE).map_or(Ok(()), Err), true)
             }
+            // A job may rightly count its attempts or record a failure. Its writes to stand-ins have their own check.
             Explanation::None(difference)
                 if !world.faults_fired().is_empty()
                     && self.survey.shows_only_jobs(&reads[difference.read].sent.tool) =>
             {
-                self.obstacle = Some(JOB_RECORD);
+                let read = reads[difference.read];
+                self.doubt = Some(self.complaint(Doubt::Rows, read, evidence(&difference)));
                 return Ok(());
             }
             Explanation::None(difference) => {
@@ -267,6 +283,10 @@ impl Judge for StateCheck {
             entries.iter().filter(|one| is_compared && one.is_acknowledged && changes_state(one));
         self.compared = checked.map(|entry| entry.exchange.call.tool.clone()).collect();
         result.map_err(|(rule, explanation)| Broken::new(rule, explanation))
+    }
+
+    fn take_doubts(&mut self) -> Vec<Complaint> {
+        Vec::from_iter(self.doubt.take())
     }
 
     fn heard(&self) -> Vec<(Subscription, bool)> {

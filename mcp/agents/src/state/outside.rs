@@ -11,7 +11,7 @@ use holdover_harness::rule::{
     Absence, Broken, Demand, Explanation, Judge, Subscription, with_remedies,
 };
 use holdover_harness::stand_in::{DefaultRule, Fate, Offer, Write};
-use holdover_history::check::Complaint;
+use holdover_history::check::{Complaint, Inspected};
 use holdover_history::rules::marked::{self, Comparison, Experiments, Loss, Mark, Overwrite};
 use holdover_history::rules::{Breach, Doubt, Violation};
 use holdover_history::{History, Observed, OutsideWrite};
@@ -374,12 +374,12 @@ impl Judge for OutsideCheck {
         let mut violations = Vec::new();
         let mut doubts = Vec::new();
         for Account { rule, problem, remedies, guess } in accounts {
-            if guess.is_some() {
+            if let Some((doubt, write)) = guess {
                 doubts.push(Complaint {
                     rule: rule.into(),
                     explanation: problem,
                     remedies: Vec::new(),
-                    guess,
+                    guess: Some((doubt, Inspected::Write(write))),
                 });
             } else {
                 let remedies: Vec<_> = remedies.iter().map(String::as_str).collect();

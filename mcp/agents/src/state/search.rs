@@ -32,7 +32,7 @@ const OPTIONAL_MAX: usize = 8;
 type Sequence = Vec<usize>;
 
 /// A read whose result differs from that of the likeliest sequence.
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 pub(super) struct Difference {
     pub(super) read: usize,
     pub(super) expected: String,
@@ -46,8 +46,8 @@ pub(super) enum Explanation {
     Repeated(Vec<usize>, Difference),
     /// No sequence produces the state.
     None(Difference),
-    /// The search could not be completed, for this reason.
-    Unknown(Obstacle),
+    /// The search could not be completed, for this reason. It may have compared the likeliest sequence.
+    Unknown(Obstacle, Option<Difference>),
 }
 
 pub(super) struct Search<'a> {
@@ -85,16 +85,24 @@ const TOO_MANY_ORDERS: Obstacle = "its calls have too many possible orders";
 
 impl Search<'_> {
     pub(super) fn explain(&mut self) -> Explanation {
-        self.search().unwrap_or_else(Explanation::Unknown)
+        let (permitted, is_complete) = self.permitted();
+        let likeliest = permitted.first().ok_or(TOO_MANY_ORDERS);
+        match likeliest.and_then(|(_, sequence)| self.compare(sequence, self.observed)) {
+            Err(obstacle) => Explanation::Unknown(obstacle, None),
+            Ok(Ok(is_compared)) => Explanation::Permitted(is_compared),
+            Ok(Err(difference)) => self
+                .search(&permitted, is_complete, difference.clone())
+                .unwrap_or_else(|obstacle| Explanation::Unknown(obstacle, Some(difference))),
+        }
     }
 
-    fn search(&mut self) -> Result<Explanation, Obstacle> {
-        let (permitted, is_complete) = self.permitted();
-        let (_, likeliest) = permitted.first().ok_or(TOO_MANY_ORDERS)?;
-        let difference = match self.compare(likeliest, self.observed)? {
-            Ok(is_compared) => return Ok(Explanation::Permitted(is_compared)),
-            Err(difference) => difference,
-        };
+    /// Tries the other sequences, for a state that has a `difference` from the likeliest.
+    fn search(
+        &mut self,
+        permitted: &[(usize, Sequence)],
+        is_complete: bool,
+        difference: Difference,
+    ) -> Result<Explanation, Obstacle> {
         let (firsts, others) =
             permitted.split_at(permitted.partition_point(|(rank, _)| *rank == 0));
         let mut repeats_left = REPEATS_MAX;

@@ -22,6 +22,7 @@ pub(super) fn doubt(doubt: Doubt) -> &'static str {
             "not done, which is right only if the unusual response reports that"
         }
         Doubt::OtherCall => "right only if another call may change how often it is sent",
+        Doubt::UntriedOrder => "right only if an order of the calls that was not tried explains it",
         Doubt::Substitute => "missing, which is right only if another request takes its place",
         Doubt::LateWrite => "right only if a replaced worker may change it",
         Doubt::SharedId => "two have one id, which is right only if they are one intent",

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::change::{StoreChange, Values, Version};
 use crate::history::History;
-use crate::rows::mask::id_of;
+use crate::rows::id_of;
 use crate::rows::{Column, Fields, Table, TableDifference};
 
 /// A report shows no more rows than this.

@@ -139,6 +139,8 @@ pub enum Evidence {
     Inspection { explanation: String, remedies: Vec<String> },
     /// Likewise, with the write that its doubt is about.
     InspectedWrite { write: Box<OutsideWrite>, explanation: String, remedies: Vec<String> },
+    /// Likewise, with the tool whose result its doubt is about, and the role of its server.
+    InspectedRead { server: String, tool: String, explanation: String },
 }
 
 impl Evidence {
@@ -166,7 +168,8 @@ impl Evidence {
             | Self::Ids(_)
             | Self::Output(_)
             | Self::Inspection { .. }
-            | Self::InspectedWrite { .. } => None,
+            | Self::InspectedWrite { .. }
+            | Self::InspectedRead { .. } => None,
         }
     }
 
@@ -185,6 +188,16 @@ pub enum Stake {
     Write(Box<OutsideWrite>),
     /// Data that only the response to a request shows, and the role of its server.
     Response { server: Arc<str>, request: String },
+}
+
+impl Stake {
+    /// That of the host which has it.
+    pub(super) fn role(&self) -> &Arc<str> {
+        match self {
+            Self::Table { store: role, .. } | Self::Response { server: role, .. } => role,
+            Self::Write(write) => &write.host,
+        }
+    }
 }
 
 /// The place at which work has stopped, with the histories to which its indices refer.

@@ -1,7 +1,7 @@
 //! The check of the rules that read the state through their own workload, as those of MCP agents do.
 
 use super::anomaly::{Anomaly, Evidence};
-use super::look::{Check, Complaint, Look};
+use super::look::{Check, Complaint, Inspected, Look};
 use super::outcome::{Halt, Outcome};
 use super::references::References;
 use super::rule::RuleId;
@@ -25,7 +25,10 @@ fn anomaly(
 ) -> Anomaly {
     let (evidence, doubt) = match guess {
         None => (Evidence::Inspection { explanation, remedies }, None),
-        Some((doubt, write)) => {
+        Some((doubt, Inspected::Read { server, tool })) => {
+            (Evidence::InspectedRead { server, tool, explanation }, Some(doubt))
+        }
+        Some((doubt, Inspected::Write(write))) => {
             // Only the user's own route settles the doubt. A built-in provider declares its effects too.
             let is_denied = is_declared_effect(&write) && write.write.route.is_some();
             (

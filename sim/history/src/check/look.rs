@@ -166,8 +166,18 @@ pub struct Complaint {
     pub rule: String,
     pub explanation: String,
     pub remedies: Vec<String>,
-    /// Its doubt, and the write that it is about.
-    pub guess: Option<(Doubt, Box<OutsideWrite>)>,
+    /// Its doubt, and what that is about.
+    pub guess: Option<(Doubt, Inspected)>,
+}
+
+/// What an inspection has looked at.
+pub enum Inspected {
+    Write(Box<OutsideWrite>),
+    /// The result of a tool, on a server with this role.
+    Read {
+        server: String,
+        tool: String,
+    },
 }
 
 /// The time of a look.

@@ -47,7 +47,9 @@ pub use driver::Driver;
 pub use ending::Ending;
 pub use harm::Harm;
 pub use ids::Ids;
-pub use look::{Check, Complaint, Look, Moment, Output, Place, ReadRows, Run, Settings, Status};
+pub use look::{
+    Check, Complaint, Inspected, Look, Moment, Output, Place, ReadRows, Run, Settings, Status,
+};
 pub use not_judged::NotJudged;
 pub use outcome::{Halt, Remark};
 pub use race::{JobOrder, Race};

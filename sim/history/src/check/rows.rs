@@ -21,7 +21,7 @@ use crate::baseline::Baseline;
 use crate::changes::RowVersions;
 use crate::history::History;
 use crate::operation::HostKind;
-use crate::rows::{TableDifference, TableId, layout};
+use crate::rows::{TableDifference, TableId, evidence};
 use crate::rules::Doubt;
 use crate::rules::rows::{self, Bounds, Judgement, RowBreach, RowViolation, times};
 use crate::rules::stoppage::{self, Ending, Trace};
@@ -112,7 +112,6 @@ impl Rows {
         outcome.waiting_tables = waiting_tables;
         if !look.moment.follows_skip() {
             self.suspects = Some(tables);
-            violations.extend(absences(run, compared.bounds(), look.moment, references));
             if let Bounds { most, least: None, .. } = compared.bounds() {
                 violations.extend(times::extended(run, most, baseline, look.run.clocks()));
             }
@@ -160,33 +159,6 @@ fn judge(
     references: &dyn References,
 ) -> Result<Judgement, NotJudged> {
     rows::judge(run, compared.bounds(), &references.baseline(), tables).ok_or(NotJudged::UnreadRows)
-}
-
-/// The doubts about rows that every fault-free run has, in tables where others depend on the order of the clients.
-fn absences(
-    run: &History,
-    bounds: Bounds<'_>,
-    moment: Moment,
-    references: &dyn References,
-) -> Vec<RowViolation> {
-    let layout = &references.baseline().layout;
-    let reference = bounds.least.unwrap_or(bounds.most);
-    let mut tables = layout::absent_rows(run, reference, layout);
-    if moment == Moment::Deadline
-        && !tables.is_empty()
-        && let Some(long) = references.get(Reference::Prolonged)
-    {
-        let expired = layout::absent_rows(&long, reference, layout);
-        tables.retain(|table| !expired.contains(table));
-    }
-    let violations = tables.into_iter().map(|table| RowViolation {
-        breach: RowBreach::Unexplained,
-        table,
-        write: None,
-        is_against_least: bounds.least.is_some(),
-        doubt: Some(Doubt::Rows),
-    });
-    violations.collect()
 }
 
 /// The tables that a fault-free run changes if it lasts as long as this one.
@@ -252,7 +224,7 @@ impl Comparison<'_> {
         Alignment::of(run, most, baseline).reworded().next()?;
         Some(RowViolation {
             breach: RowBreach::Unexplained,
-            table: layout::differences(run, most, &baseline.layout)?.into_iter().next()?,
+            table: evidence::differences(run, most, &baseline.layout)?.into_iter().next()?,
             write: None,
             is_against_least: false,
             doubt: Some(Doubt::OtherResponse),

@@ -66,10 +66,10 @@ impl Check for FinalState {
         if baseline.runs.is_empty() && is_data(usual) {
             remarks.push(Remark::NoUsualState);
         }
-        let usual = whole.as_ref().and_then(|whole| baseline.state.view(whole));
+        let usual = whole.as_ref().and_then(|whole| baseline.layout.view(whole));
         let mut ids = usual.iter().flat_map(|state| state.collections.keys());
-        let is_compared =
-            look.is_compared() && (ids.any(|id| baseline.state.compares(id)) || has_own_data());
+        let is_compared = look.is_compared()
+            && (ids.any(|id| baseline.layout.has_fixed_records(id)) || has_own_data());
         let anomalies = if !is_compared {
             Ok(Vec::new())
         } else if look.status.has_known_failure {
@@ -227,7 +227,7 @@ fn omissions(own: &State, baseline: &Baseline) -> Vec<Remark> {
     for (id, collection) in &own.collections {
         let has_moved = has_failed_over && id.source == Source::Key;
         let omission = collection.omission.or(has_moved.then_some(Omission::Failover));
-        if omission.is_some() && baseline.state.knows(id) && baseline.state.compares(id) {
+        if omission.is_some() && baseline.layout.records.get(id) == Some(&None) {
             remarks.push(Remark::OmittedInRun(Coverage::of(id, PRESENCE, omission)));
         }
     }
@@ -259,11 +259,10 @@ fn remove_drift(
     let Some((short, long)) = short.zip(references.get(Reference::Prolonged)) else {
         return Vec::new();
     };
-    let layout = &references.baseline().state;
-    let states = [&*long, &*short, run].map(|history| layout.view(history));
-    let [Some(long), Some(short), Some(own)] = &states else { return Vec::new() };
+    let layout = &references.baseline().layout;
+    let Some(own) = layout.view(run) else { return Vec::new() };
     let mut remarks = Vec::new();
-    for drift in crate::state::differences([long, short], layout, &[]) {
+    for drift in crate::state::differences([&long, &short], layout, &[]) {
         let id = &drift.id;
         let Some(difference) = differences.iter_mut().find(|one| one.id == *id) else { continue };
         difference.fields.retain(|field| {

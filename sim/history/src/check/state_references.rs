@@ -111,7 +111,7 @@ impl StateReferences {
             .filter(|call| {
                 call.writes
                     || changes_state(&most, call)
-                    || baseline.state.is_writing_read(call.label())
+                    || baseline.layout.is_writing_read(call.label())
             })
             .count();
         let seconds = copies::second_requests(run);

@@ -1,35 +1,28 @@
-//! The one comparison of a run's end with that of a reference, for every kind of store.
+//! The differences between the end of a run and that of a reference, apart from what claims and declared states cover.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::contents::{Contents, Entries, Entry, Fields, Reading, Scope, collection_of};
+use super::collections::{Collections, IsCompared, Named};
 use super::declared::{self, EndedWorks, Writers};
 use super::description;
 use super::difference::{Change, Difference, Times};
-use super::pairing::{Pair, Pairing};
-use super::precision::Usual;
+use super::scope::Scope;
 use crate::baseline::Baseline;
+use crate::diff::entry::Outline;
+use crate::diff::pairing::{Pair, Pairing};
 use crate::history::History;
-use crate::rows::Table;
-use crate::rows::layout::issued_ids;
-use crate::rows::mask::{Noise, id_of};
 use crate::snapshot::{Collection, CollectionKind, outer_field};
 use crate::state::Source;
 use crate::takeover::{ClaimedCell, Jobs};
-use crate::text::{group, surplus};
-
-/// A run may wait this long for its work, so a key that expires sooner does not outlast it.
-const SETTLING_NS: u64 = 300_000_000_000;
+use crate::text::surplus;
 
 /// The number of items that have each difference.
 type Counts = BTreeMap<Difference, usize>;
 
 /// Repeats a reference without the clients' calls with these indices, if that is possible.
 type Experiment<'a> = &'a dyn Fn(&[usize]) -> Option<Arc<History>>;
-
-type ShiftedIds = BTreeSet<(i64, i64)>;
 
 /// How a comparison treats an item with a declared state.
 #[derive(Clone, Copy)]
@@ -50,14 +43,14 @@ pub(crate) struct Found {
     expiring: BTreeSet<Collection>,
     /// Those with an item that has a declared state. A job may change it in skipped time.
     declared: BTreeSet<Collection>,
-    /// The differences that such a state may explain, although no owner shows that.
-    beside_declared: BTreeSet<Difference>,
+    /// The items whose differences such a state may explain, although no owner shows that.
+    beside_declared: Counts,
     /// The numbers that are off by an amount which several requests have sent. Only for [`Declared::Differs`].
     off_by_share: BTreeMap<Collection, Vec<Difference>>,
     /// The requests whose work has such a state, if a reference without them lacks just that work.
     ended_requests: Option<Vec<usize>>,
     /// The outlines of the items that only one of the runs has.
-    unpaired: BTreeMap<Collection, BTreeSet<Fields>>,
+    unpaired: BTreeMap<Collection, BTreeSet<Outline>>,
 }
 
 impl Found {
@@ -109,16 +102,12 @@ impl Found {
 /// Compares the runs of one workload.
 pub(crate) struct Comparer<'a> {
     baseline: &'a Baseline,
-    /// Whether the user's settings let a collection be compared. A table comes with its path.
-    is_compared: &'a dyn Fn(&Collection, &str) -> bool,
+    is_compared: IsCompared<'a>,
     jobs: OnceCell<Option<Jobs<'a>>>,
 }
 
 impl<'a> Comparer<'a> {
-    pub(crate) fn new(
-        baseline: &'a Baseline,
-        is_compared: &'a dyn Fn(&Collection, &str) -> bool,
-    ) -> Self {
+    pub(crate) fn new(baseline: &'a Baseline, is_compared: IsCompared<'a>) -> Self {
         Self { baseline, is_compared, jobs: OnceCell::new() }
     }
 
@@ -151,13 +140,18 @@ impl<'a> Comparer<'a> {
                         .flat_map(Counts::keys)
                         .filter(|one| !one.is_addition())
                 };
-                counts.retain(|difference, _| {
-                    !found.beside_declared.contains(difference)
-                        || !rest.scope.covers(collection)
-                        || lacking().any(|other| {
-                            difference.field.is_empty() || other.field == difference.field
-                        })
-                });
+                for (difference, count) in counts.iter_mut() {
+                    let is_alike = |other: &Difference| {
+                        difference.field.is_empty() || other.field == difference.field
+                    };
+                    if rest.scope.covers(collection) && !lacking().any(is_alike) {
+                        *count -= found
+                            .beside_declared
+                            .get(difference)
+                            .map_or(0, |open| *open.min(count));
+                    }
+                }
+                counts.retain(|_, count| *count > 0);
             }
             // A total that ends as usual still has the failed share, or twice the equal one of another request.
             for (collection, mut kept) in rest.off_by_share {
@@ -177,142 +171,59 @@ impl<'a> Comparer<'a> {
         drift: &Found,
         declared: Declared<'_>,
     ) -> Found {
-        let issued = issued_ids([run, reference]);
-        let shifted_ids = shifted_ids(run, reference);
-        let has_shifted_ids = !shifted_ids.is_empty();
-        let noise = Noise { replicas: &run.replicas, has_shifted_ids, issued: &issued };
-        let tables = self.differing_tables(run, reference);
-        let is_wanted = |table: &Table| tables.contains(&collection_of(table));
-        let reading = Reading { layout: &self.baseline.state, noise, is_wanted: &is_wanted };
-        let [own, usual] = [run, reference].map(|history| Contents::of(history, reading));
-        let mut found = Found { scope: own.scope.clone(), ..Found::default() };
-        found.scope.narrow(&usual.scope);
-        let replicas =
-            |history: &History| history.state.as_ref().map(|state| state.redis_replicas.clone());
-        let has_failed_over = replicas(run) != replicas(reference);
-        let claims = Claims { comparer: self, runs: [run, reference], cells: OnceCell::new() };
-        let names: BTreeSet<_> = own.collections.keys().chain(usual.collections.keys()).collect();
-        let mut compared = Vec::new();
-        for collection in names {
-            let sides =
-                || [&own, &usual].into_iter().filter_map(|all| all.collections.get(collection));
-            let expiry_ns = sides().filter_map(|entries| entries.expiry_ns).min();
-            if expiry_ns.is_some() {
-                found.expiring.insert(collection.clone());
+        let Collections { mut all, scope, expiring } =
+            Collections::of([run, reference], self.baseline, self.is_compared);
+        let mut found = Found { scope, expiring, ..Found::default() };
+        for Named { collection, items, .. } in &mut all {
+            let Some(outlines) = drift.unpaired.get(collection) else { continue };
+            for entries in [&mut items.own, &mut items.usual] {
+                entries.retain(|entry| !outlines.contains(&entry.outline()));
             }
-            let is_left_out = match collection.kind {
-                CollectionKind::Records(Source::Key) if has_failed_over => true,
-                // A run may have had no id for a read.
-                CollectionKind::Records(Source::Read) if sides().count() < 2 => true,
-                CollectionKind::Table => false,
-                _ => !(self.is_compared)(collection, &collection.name),
-            };
-            if is_left_out || expiry_ns.is_some_and(|ns| ns <= run.end_ns + SETTLING_NS) {
-                found.scope.omit(collection.clone());
-            }
-            if !found.scope.covers(collection) {
-                continue;
-            }
-            let precision = self.baseline.precisions().of(collection);
-            let [own, usual] = [&own, &usual].map(|contents| {
-                let mut entries = precision.mask_all(contents.entries(collection));
-                if let Some(outlines) = drift.unpaired.get(collection) {
-                    entries.retain(|entry| !outlines.contains(&entry.outline()));
-                }
-                entries.retain(|entry| {
-                    precision.is_steady(entry)
-                        || !description::of_extra(collection, entry, precision).is_empty()
-                });
-                entries
-            });
-            compared.push(Masked {
-                collection,
-                own,
-                usual,
-                is_repeatable: sides().any(|entries: &Entries| entries.is_repeatable),
-                is_of_queue: sides().any(|entries| entries.is_of_queue),
-            });
         }
-        let pairings: Vec<_> =
-            compared.iter().map(|one| Pairing::of(&one.own, &one.usual)).collect();
+        let pairings: Vec<_> = all.iter().map(|one| one.items.pairing()).collect();
+        let writers = |collection| [run, reference].map(|side| Writers::of(side, collection));
         let mut ended = None;
-        for (Masked { collection, .. }, pairing) in compared.iter().zip(&pairings) {
+        for (Named { collection, .. }, pairing) in all.iter().zip(&pairings) {
             let unpaired = pairing.extra.iter().chain(&pairing.missing);
-            found
-                .unpaired
-                .insert((*collection).clone(), unpaired.map(|entry| entry.outline()).collect());
+            let outlines = found.unpaired.entry(collection.clone()).or_default();
+            outlines.extend(unpaired.map(|entry| entry.outline()));
             if let Declared::Differs { shares } = declared {
                 let off = declared::off_by_share(collection, pairing, shares);
-                found.off_by_share.insert((*collection).clone(), off);
-                continue;
-            }
-            for (own, usual) in pairing.declared() {
-                found.declared.insert((*collection).clone());
-                ended
-                    .get_or_insert_with(|| EndedWorks::new(run, reference))
-                    .add(collection, own, usual);
+                found.off_by_share.entry(collection.clone()).or_default().extend(off);
+            } else if pairing.declared().next().is_some() {
+                found.declared.insert(collection.clone());
+                let ended = ended.get_or_insert_with(|| EndedWorks::new(run, reference));
+                let writers = writers(collection);
+                for (own, usual) in pairing.declared() {
+                    ended.add(&writers, own, usual);
+                }
             }
         }
         found.ended_requests = ended.as_ref().and_then(EndedWorks::requests);
-        for (items, pairing) in compared.iter().zip(pairings) {
-            let collection = items.collection;
-            let comparison = CollectionComparison {
-                items,
-                precision: self.baseline.precisions().of(collection),
-                claims: &claims,
-                shifted_ids: &shifted_ids,
-                ended: ended.as_ref().map(|ended| {
-                    (ended, [run, reference].map(|side| Writers::of(side, collection)))
-                }),
-            };
-            let mut counts = comparison.counts(pairing, &mut found.beside_declared);
+        let claims = Claims { comparer: self, runs: [run, reference], cells: OnceCell::new() };
+        for (named, pairing) in all.iter().zip(pairings) {
+            let collection = &named.collection;
+            let ended = ended.as_ref().map(|ended| (ended, writers(collection)));
+            let comparison = CollectionComparison { named, claims: &claims, ended };
+            let mut differences = comparison.differences(pairing, &mut found.beside_declared);
             for drifting in drift.collections.get(collection).into_iter().flat_map(Counts::keys) {
                 if !drifting.field.is_empty() && drifting.change != Change::Extra {
-                    counts.retain(|difference, _| difference.field != drifting.field);
+                    differences.retain(|difference| difference.field != drifting.field);
                 }
             }
-            if items.is_of_queue {
-                counts.retain(|difference, _| difference.change == Change::New);
+            if named.is_of_queue {
+                differences.retain(|difference| difference.change == Change::New);
             }
-            found.collections.insert(collection.clone(), counts);
+            count(found.collections.entry(collection.clone()).or_default(), differences);
         }
         found
     }
-
-    /// The compared tables whose rows are not the same to the byte. Most of a large database is.
-    fn differing_tables(&self, run: &History, reference: &History) -> BTreeSet<Collection> {
-        let [own, usual] = [run, reference].map(|history| {
-            let tables = history.tables.iter().flatten().filter(|table| {
-                !self.baseline.housekeeping.contains(&id_of(table))
-                    && (self.is_compared)(&collection_of(table), &table.path)
-            });
-            group(tables, |table| collection_of(table))
-        });
-        let all = own.keys().chain(usual.keys());
-        all.filter(|table| own.get(*table) != usual.get(*table)).cloned().collect()
-    }
 }
 
-/// Pairs the ids of each serial column that has a gap in only one of two runs, by their order. The same row may have the
-/// first in the run, and the second in its reference.
-fn shifted_ids(run: &History, reference: &History) -> ShiftedIds {
-    let usual = group(reference.tables.iter().flatten(), |table| id_of(table));
-    let mut pairs = ShiftedIds::new();
-    for table in run.tables.iter().flatten() {
-        let Some(other) = usual.get(&id_of(table)).map(|replicas| replicas[0]) else { continue };
-        if table.rows == other.rows {
-            continue;
-        }
-        for column in table.columns.iter().filter(|column| column.is_serial) {
-            let [own, usual] = [table, other].map(|table| -> BTreeSet<i64> {
-                table.values_of(&column.name).filter_map(|id| id.parse().ok()).collect()
-            });
-            if !own.is_subset(&usual) && !usual.is_subset(&own) {
-                pairs.extend(own.into_iter().zip(usual));
-            }
-        }
+fn count(counts: &mut Counts, differences: impl IntoIterator<Item = Difference>) {
+    for difference in differences {
+        *counts.entry(difference).or_default() += 1;
     }
-    pairs
 }
 
 /// The cells that claims have written last in a run and in its reference. Finding the claims is costly.
@@ -323,52 +234,45 @@ struct Claims<'a, 'b> {
 }
 
 impl Claims<'_, '_> {
-    fn have_written(&self, table: &Collection, rows: [&Entry; 2], field: &str) -> bool {
+    fn have_written(&self, table: &Collection, rows: Pair<'_>, field: &str) -> bool {
+        if table.kind != CollectionKind::Table {
+            return false;
+        }
         let Comparer { baseline, jobs, .. } = self.comparer;
         let cells = self.cells.get_or_init(|| {
             let jobs = jobs.get_or_init(|| baseline.runs.first().map(|run| Jobs::of(run)));
             self.runs.map(|run| jobs.as_ref().map_or_default(|jobs| jobs.claimed_cells(run)))
         });
-        cells.iter().zip(rows).all(|(cells, row)| {
+        cells.iter().zip([rows.own, rows.usual]).all(|(cells, row)| {
             cells.contains(&ClaimedCell {
                 store: table.role.clone(),
                 table: table.name.clone(),
-                key: row.key.clone(),
+                key: row.item.key.clone(),
                 column: outer_field(field).into(),
             })
         })
     }
 }
 
-/// The masked items of one collection in a run and in its reference.
-struct Masked<'a> {
-    collection: &'a Collection,
-    own: Vec<Entry>,
-    usual: Vec<Entry>,
-    is_repeatable: bool,
-    is_of_queue: bool,
-}
-
 /// What the differences of one collection depend on.
 struct CollectionComparison<'a, 'b> {
-    items: &'a Masked<'a>,
-    precision: &'a Usual,
+    named: &'a Named,
     claims: &'a Claims<'a, 'b>,
-    shifted_ids: &'a ShiftedIds,
     /// With the writers in the run and in its reference. `None` if the run has no declared state.
     ended: Option<(&'a EndedWorks<'a>, [Writers<'a>; 2])>,
 }
 
 impl CollectionComparison<'_, '_> {
     /// Also adds those that a declared state may explain to `beside_declared`.
-    fn counts(&self, pairing: Pairing<'_>, beside_declared: &mut BTreeSet<Difference>) -> Counts {
+    fn differences(&self, pairing: Pairing<'_>, beside_declared: &mut Counts) -> Vec<Difference> {
         let Pairing { pairs, extra, mut missing } = pairing;
-        let Masked { collection, usual, is_repeatable, .. } = self.items;
-        let precision = self.precision;
+        let Named { collection, items, is_repeatable, .. } = self.named;
+        let (usual, learned) = (&items.usual, &*items.learned);
         let mut all = Vec::new();
         for pair in pairs {
-            let mut differences =
-                description::of_pair(collection, pair, |field| self.may_differ(pair, field));
+            let mut differences = description::of_pair(collection, pair, |field| {
+                self.claims.have_written(collection, pair, field)
+            });
             if let Some((ended, writers)) = &self.ended {
                 let is_declared = pair.is_declared();
                 let is_damage = |one: &mut Difference| {
@@ -384,7 +288,7 @@ impl CollectionComparison<'_, '_> {
                 });
                 let open =
                     differences.iter().filter(|one| is_declared || one.change == Change::Missing);
-                beside_declared.extend(open.cloned());
+                count(beside_declared, open.cloned());
             }
             all.extend(differences);
         }
@@ -392,12 +296,12 @@ impl CollectionComparison<'_, '_> {
         if collection.kind != CollectionKind::Records(Source::Read) {
             let whole = |change| Difference::new(collection, "", change);
             let usual_fields: BTreeSet<_> = usual.iter().map(|entry| &entry.fields).collect();
-            for entry in extra.into_iter().filter(|entry| entry.declared.is_empty()) {
-                let unusual = description::of_extra(collection, entry, precision);
+            for entry in extra.into_iter().filter(|entry| entry.item.declared_fields().is_empty()) {
+                let unusual = description::of_extra(collection, entry, learned);
                 if usual_fields.contains(&entry.fields) {
                     all.extend((!is_repeatable).then(|| whole(Change::Duplicate)));
                 } else if unusual.is_empty() {
-                    all.push(whole(if precision.has_items { Change::Extra } else { Change::New }));
+                    all.push(whole(if learned.has_items { Change::Extra } else { Change::New }));
                 } else {
                     all.extend(unusual);
                 }
@@ -409,29 +313,10 @@ impl CollectionComparison<'_, '_> {
                     .iter()
                     .filter(|entry| ended.own(writers, entry) && !writers.only_update(entry));
                 missing = surplus(missing, own.map(|entry| &entry.fields), |entry| &entry.fields);
-                beside_declared.extend(missing.first().map(|_| whole(Change::Missing)));
+                count(beside_declared, missing.iter().map(|_| whole(Change::Missing)));
             }
             all.extend(missing.iter().map(|_| whole(Change::Missing)));
         }
-        let mut counts = Counts::new();
-        for difference in all {
-            *counts.entry(difference).or_default() += 1;
-        }
-        counts
-    }
-
-    /// A table names the columns that have ids. Any other store may quote one under any name.
-    fn may_differ(&self, pair: Pair<'_>, field: &str) -> bool {
-        let collection = self.items.collection;
-        if collection.kind == CollectionKind::Table {
-            return self.claims.have_written(collection, [pair.own, pair.usual], field);
-        }
-        let [own, usual] = [pair.own, pair.usual].map(|entry| -> Option<BTreeSet<i64>> {
-            entry.values(field).iter().map(|value| value.parse().ok()).collect()
-        });
-        pair.own.values(field).len() == pair.usual.values(field).len()
-            && own.zip(usual).is_some_and(|(own, usual)| {
-                own.into_iter().zip(usual).all(|ids| self.shifted_ids.contains(&ids))
-            })
+        all
     }
 }

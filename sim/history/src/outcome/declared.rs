@@ -8,16 +8,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_wire::Change;
 
-use super::contents::Entry;
 use super::description;
 use super::difference::{self, Difference};
-use super::pairing::{Pair, Pairing};
+use super::scope::collection_of;
+use crate::diff::entry::Entry;
+use crate::diff::pairing::{Pair, Pairing};
 use crate::history::History;
 use crate::rules::rows::amounts::{are_equal, is_off_by, sent};
 use crate::rules::rows::values::is_blank;
 use crate::snapshot::{Collection, CollectionKind, outer_field, row_key};
 use crate::state::Source;
-use crate::text::{group, surplus};
+use crate::text::{Words, group, surplus};
 use crate::work::{Owner, Relation, RowId, WorkId};
 
 /// The acts that have written the items of one collection. Those of a file or an answer are not seen.
@@ -31,7 +32,7 @@ impl<'a> Writers<'a> {
     pub(super) fn of(history: &'a History, collection: &'a Collection) -> Self {
         let mut rows = BTreeMap::new();
         for (index, table) in history.tables.iter().flatten().enumerate() {
-            if super::contents::collection_of(table) == *collection {
+            if collection_of(table) == *collection {
                 rows.extend(
                     table
                         .rows
@@ -44,12 +45,13 @@ impl<'a> Writers<'a> {
     }
 
     /// In order.
-    fn of_item(&self, Entry { key, .. }: &Entry) -> Vec<usize> {
+    fn of_item(&self, entry: &Entry) -> Vec<usize> {
+        let key = &entry.item.key;
         let Self { history, collection, rows } = self;
         let writes = history.writes.iter().filter(|write| write.host == collection.role);
         match collection.kind {
             CollectionKind::Table => {
-                rows.get(key.trim_end()).map_or_default(|row| history.works().writers(row).into())
+                rows.get(key).map_or_default(|row| history.works().writers(row).into())
             }
             CollectionKind::Records(Source::Key) => history.writers_of_key(key).into(),
             CollectionKind::Records(Source::File | Source::Read) => Vec::new(),
@@ -85,9 +87,9 @@ impl<'a> Writers<'a> {
         let works = self.history.works();
         let mut owners = acts.iter().map(|act| &works.owners[*act]);
         owners.rfind(|owner| owner.known().is_some()).cloned().unwrap_or_else(|| {
-            let values = entry.fields.values().flatten().map(String::as_str);
+            let values = entry.fields.values().flatten().map(|cell| cell.masked.as_str());
             works.named_in(
-                &[entry.key.as_str()].into_iter().chain(values).collect::<Vec<_>>().join(" "),
+                &[entry.item.key.as_str()].into_iter().chain(values).collect::<Vec<_>>().join(" "),
             )
         })
     }
@@ -98,24 +100,25 @@ pub(super) struct EndedWorks<'a> {
     run: &'a History,
     reference: &'a History,
     works: BTreeSet<WorkId>,
+    /// The words that the run's clients have sent.
+    sent: Words,
 }
 
 impl<'a> EndedWorks<'a> {
     pub(super) fn new(run: &'a History, reference: &'a History) -> Self {
-        Self { run, reference, works: BTreeSet::new() }
+        Self { run, reference, works: BTreeSet::new(), sent: sent(run) }
     }
 
     /// Adds the work of an item with a declared state, which may stand in the place of a `usual` one.
-    pub(super) fn add(&mut self, collection: &Collection, own: &Entry, usual: Option<&Entry>) {
+    pub(super) fn add(&mut self, writers: &[Writers<'_>; 2], own: &Entry, usual: Option<&Entry>) {
         let works = self.reference.works();
         if works.all.len() == 1 && self.run.works().all.len() <= 1 {
             self.works.insert(0);
             return;
         }
-        let [in_run, in_reference] =
-            [self.run, self.reference].map(|side| Writers::of(side, collection));
+        let [in_run, in_reference] = writers;
         // Another work may have written to the row since, as by adding to an amount.
-        let mut acts = in_run.of_column(own, &own.declared[0]);
+        let mut acts = in_run.of_column(own, own.item.declared_fields()[0]);
         if acts.is_empty() {
             acts = in_run.of_item(own);
         }
@@ -151,16 +154,18 @@ impl<'a> EndedWorks<'a> {
     pub(super) fn cover_field(&self, writers: &Writers<'_>, pair: Pair<'_>, field: &str) -> bool {
         let Pair { own, usual } = pair;
         // A list has the states of several works, and each accounts for its share of the values.
-        let work_count = usual.values(&own.declared[0]).len();
+        let declared = own.item.declared_fields();
+        let work_count = usual.cells(declared[0]).len();
         if work_count > 1 {
-            let lost_count = surplus(usual.values(field), own.values(field), |value| *value).len();
-            return lost_count * work_count <= own.declared.len() * usual.values(field).len();
+            let lost_count = surplus(usual.cells(field), own.cells(field), |cell| *cell).len();
+            return lost_count * work_count <= declared.len() * usual.cells(field).len();
         }
         let works = self.reference.works();
         let is_of_other_work =
             |act: &usize| works.relation(&works.owners[*act], &self.works) == Relation::Apart;
+        // No work is known only if nothing shows who has written the item, so no other work is either.
         self.works.is_empty()
-            || own.declared.iter().any(|state| state == field)
+            || declared.contains(&field)
             || !writers.of_column(usual, field).iter().any(is_of_other_work)
     }
 
@@ -172,8 +177,11 @@ impl<'a> EndedWorks<'a> {
         field: &str,
     ) -> bool {
         let Pair { own, usual } = pair;
-        let is_overwritten = own.declared.iter().all(|state| state != field)
-            && usual.values(field).iter().any(|value| !is_blank(Some(value)))
+        let is_overwritten = !own.item.declared_fields().contains(&field)
+            && usual
+                .cells(field)
+                .iter()
+                .any(|cell| !cell.read.is_empty() && !is_blank(Some(&cell.masked)))
             && in_reference.of_column(usual, field).is_empty()
             && !in_run.of_column(own, field).is_empty();
         is_overwritten || self.has_further_amount(pair, field)
@@ -185,8 +193,7 @@ impl<'a> EndedWorks<'a> {
         const ATTEMPTS_MAX: usize = 5;
         let Some([own, usual]) = numbers(pair, field) else { return false };
         let is_amount = |amount: f64| {
-            amount > 1.0
-                && (are_equal(amount, usual) || sent(self.run).contains(&amount.to_string()))
+            amount > 1.0 && (are_equal(amount, usual) || self.sent.contains(&amount.to_string()))
         };
         usual > 0.0 && own > usual && is_off_by([own, usual], ATTEMPTS_MAX, is_amount)
     }
@@ -229,6 +236,6 @@ pub(super) fn off_by_share(
 
 /// The only value of a field on each side, if both are numbers.
 fn numbers(Pair { own, usual }: Pair<'_>, field: &str) -> Option<[f64; 2]> {
-    let ([own], [usual]) = (own.values(field), usual.values(field)) else { return None };
-    Some([own.parse().ok()?, usual.parse().ok()?])
+    let ([own], [usual]) = (own.cells(field), usual.cells(field)) else { return None };
+    Some([own.number()?, usual.number()?])
 }

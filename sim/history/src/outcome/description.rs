@@ -1,39 +1,26 @@
 //! Turns the items that differ into differences, which have no value apart from a plain word.
 
-use super::contents::Entry;
 use super::difference::{Change, Difference};
-use super::pairing::Pair;
-use super::precision::Usual;
-use crate::snapshot::{Collection, CollectionKind};
+use crate::diff::entry::{Cell, Entry};
+use crate::diff::pairing::Pair;
+use crate::diff::usual::Usual;
+use crate::snapshot::{Collection, CollectionKind, outer_field};
 use crate::state::{PRESENCE, Source};
 use crate::text::surplus;
-
-/// A longer value is data, rather than the name of a state.
-const WORD_BYTES_MAX: usize = 24;
 
 /// The name under which a difference has the HTTP status of a read.
 const STATUS: &str = "status code";
 
-/// A value that may be shown and stored, such as `cancelled` or `in_review`.
-fn word(entry: &Entry, value: &str) -> Option<String> {
-    let is_plain = value.bytes().all(|byte| byte.is_ascii_alphabetic() || b"_-".contains(&byte));
-    (is_plain && value.len() <= WORD_BYTES_MAX && !entry.names_credential).then(|| value.into())
-}
-
 /// An item that only the run has, with each word that no fault-free run has in its field.
 pub(super) fn of_extra(collection: &Collection, entry: &Entry, usual: &Usual) -> Vec<Difference> {
-    let mut differences = Vec::new();
-    for (field, values) in &entry.fields {
-        for value in values.iter().filter(|value| usual.is_unusual(field, value)) {
-            if let value @ Some(_) = word(entry, value) {
-                differences.push(Difference {
-                    value,
-                    ..Difference::new(collection, field, Change::Extra)
-                });
-            }
-        }
+    if entry.item.names_credential() {
+        return Vec::new();
     }
-    differences
+    let differences = usual.unusual_words(entry).into_iter().map(|(field, word)| Difference {
+        value: Some(word.into()),
+        ..Difference::new(collection, field, Change::Extra)
+    });
+    differences.collect()
 }
 
 /// The fields in which the two versions of an item differ. `is_ignored` takes the name of one.
@@ -44,22 +31,34 @@ pub(super) fn of_pair(
 ) -> Vec<Difference> {
     // Another status says all about an answer.
     if collection.kind == CollectionKind::Records(Source::Read)
-        && let [own, usual] = [pair.own, pair.usual].map(|entry| entry.values(PRESENCE).first())
+        && let [own, usual] = [pair.own, pair.usual].map(|entry| entry.cells(PRESENCE).first())
         && own != usual
     {
         let status = Difference::new(collection, STATUS, Change::Replaced);
-        return vec![Difference { value: own.cloned(), usual: usual.cloned(), ..status }];
+        let [value, usual] = [own, usual].map(|cell| cell.map(|cell| cell.masked.clone()));
+        return vec![Difference { value, usual, ..status }];
     }
-    let fields = pair.fields().filter(|field| !is_ignored(field));
+    // The leaves of a document say more than the whole.
+    let with_leaves: Vec<_> = pair
+        .fields()
+        .filter(|field| outer_field(field) != *field)
+        .map(|field| outer_field(field))
+        .collect();
+    let is_whole =
+        |field: &str| collection.kind == CollectionKind::Table && with_leaves.contains(&field);
+    let fields = pair.fields().filter(|field| !is_ignored(field) && !is_whole(field));
     fields.map(|field| of_field(collection, pair, field)).collect()
 }
 
 fn of_field(collection: &Collection, pair: Pair<'_>, field: &str) -> Difference {
-    let (own, usual) = (pair.own.values(field), pair.usual.values(field));
-    let gained = surplus(own, usual, |value| *value);
-    let lost = surplus(usual, own, |value| *value);
-    let numbers = |own: &str, usual: &str| own.parse::<f64>().ok().zip(usual.parse::<f64>().ok());
+    let [own, usual] = [pair.own, pair.usual].map(|entry| -> Vec<_> {
+        entry.cells(field).iter().filter(|cell| !cell.read.is_empty()).collect()
+    });
+    let gained = surplus(own.iter().copied(), usual.iter().copied(), |cell| *cell);
+    let lost = surplus(usual.iter().copied(), own.iter().copied(), |cell| *cell);
+    let numbers = |own: &Cell, usual: &Cell| own.number().zip(usual.number());
     let change = match (&gained[..], &lost[..]) {
+        ([], []) => Change::Replaced,
         _ if usual.is_empty() => Change::Set,
         _ if own.is_empty() => Change::Unset,
         ([], _) => Change::Missing,
@@ -73,8 +72,10 @@ fn of_field(collection: &Collection, pair: Pair<'_>, field: &str) -> Difference 
         _ => Change::Replaced,
     };
     // The members of a list are data, even if each is a word.
-    let only_word = |entry: &Entry, values: &[&String]| match (change, values) {
-        (Change::Set | Change::Replaced, [value]) => word(entry, value),
+    let only_word = |entry: &Entry, cells: &[&Cell]| match (change, cells) {
+        (Change::Set | Change::Replaced, [cell]) if !entry.item.names_credential() => {
+            cell.word().map(String::from)
+        }
         _ => None,
     };
     Difference {

@@ -178,11 +178,6 @@ impl Outcome {
         Self { differences: differences.collect(), ..self }
     }
 
-    /// Whether the comparison has found it.
-    pub fn is_of_data(&self) -> bool {
-        self.differences.iter().any(|one| one.kind != Kind::Check)
-    }
-
     pub fn is_in_doubt(&self) -> bool {
         self.differences.iter().any(|one| matches!(one.change, Change::InDoubt(_)))
     }

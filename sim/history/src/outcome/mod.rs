@@ -4,20 +4,18 @@
 //! be right, but only its maintainer knows. The outcome has three [differences](Difference): a missing shipment, an extra
 //! refund, and `orders.state`.
 //!
-//! One [comparison] serves tables, keys, files, reads and stand-ins. It leaves out:
+//! The [comparison](crate::diff) has left out what fault-free runs show to vary. An outcome also lacks:
 //!
-//! * what the fault-free runs [show to vary](precision), and the numbers that only name a row;
 //! * the cells that a [claim](crate::takeover::ClaimedCell) has written last in both runs;
 //! * an item with a [declared] state of failure, and the missing part of its own work;
-//! * what is [not among the contents](contents) of a run.
+//! * what is [not among its collections](collections).
 
+mod collections;
 mod comparison;
-mod contents;
 mod declared;
 mod description;
 mod difference;
-mod pairing;
-pub(crate) mod precision;
+mod scope;
 #[cfg(test)]
 mod tests;
 

@@ -93,17 +93,78 @@ fn the_rows_of_a_timer_hide_no_other_row_of_their_table() {
 }
 
 #[test]
-fn a_gap_among_the_ids_excuses_only_a_number_that_follows_it() {
-    let with = |id: u8, stock: u8, last: &str| {
+fn a_gap_among_the_ids_excuses_only_ids() {
+    let with = |id: u8, stock: u8, count: &str| {
         let mut history = tables(&format!("orders: id, 1, {id}; stock: count, {stock}"));
-        history.state = with_keys(vec![key("last", last)]).state;
+        let last = format!(r#"{{"id": {id}, "link": "/orders/{id}"}}"#);
+        history.state = with_keys(vec![key("last", &last), key("count", count)]).state;
         history
     };
     let usual = baseline([(); 2].map(|()| with(2, 2, "2")));
-    for (stock, last, expected) in
-        [(2, "3", ""), (3, "3", "stock.count Higher"), (2, "1", "last.value Lower")]
+    for (stock, count, expected) in
+        [(2, "2", ""), (3, "2", "stock.count Higher"), (2, "3", "count.value Higher")]
     {
-        assert_eq!(words(compare(&with(3, stock, last), &usual).differences()), expected);
+        assert_eq!(words(compare(&with(3, stock, count), &usual).differences()), expected);
+    }
+}
+
+#[test]
+fn a_time_differs_only_if_faults_cannot_explain_it_in_any_store() {
+    let as_row = |time: &str| tables(&format!("plan: value, {time}"));
+    let as_key = |time: &str| with_keys(vec![key("plan", time)]);
+    for with in [&as_row as &dyn Fn(&str) -> History, &as_key] {
+        let usual = baseline(["2026-01-31T00:00:01", "2026-01-31T00:02:10"].map(with));
+        let outcome = |time| words(compare(&with(time), &usual).differences());
+        assert_eq!(outcome("2026-02-01T09:00:00"), "");
+        assert_eq!(outcome("2026-03-02T00:00:01"), "plan.value Replaced");
+    }
+}
+
+#[test]
+fn a_row_that_refers_to_another_parent_differs() {
+    let with = |orders: &str, items: &str| {
+        format!("orders: id user, {orders}; items: order_id name, {items}")
+    };
+    let usual = with("1 ann, 2 bob", "1 mug, 2 hat");
+    assert_eq!(outcome(&with("4 bob, 7 ann", "7 mug, 4 hat"), [&usual; 2]), "");
+    assert_eq!(
+        outcome(&with("1 ann, 2 bob", "1 mug, 1 hat"), [&usual; 2]),
+        "items.order_id Replaced ann bob"
+    );
+}
+
+#[test]
+fn racing_clients_may_swap_their_values_but_not_share_one_in_any_store() {
+    let as_rows = |[ann, bob]: [u8; 2]| tables(&format!("seat: user number, ann {ann}, bob {bob}"));
+    let as_keys = |numbers: [u8; 2]| {
+        let records = [("seat:1", "ann"), ("seat:2", "bob")].into_iter().zip(numbers);
+        let records = records.map(|((name, user), number)| {
+            key(name, &format!(r#"{{"user": "{user}", "number": {number}}}"#))
+        });
+        with_keys(records.collect())
+    };
+    for with in [&as_rows as &dyn Fn([u8; 2]) -> History, &as_keys] {
+        let usual = baseline([[1, 2], [2, 1]].map(with));
+        assert!(compare(&with([2, 1]), &usual).is_empty());
+        assert!(words(compare(&with([1, 1]), &usual).differences()).ends_with("number Lower"));
+    }
+}
+
+#[test]
+fn a_document_differs_in_its_leaves_or_else_in_their_order() {
+    let with = |document: &str| {
+        let mut history = tables("jobs: id log, 1 NULL");
+        let mut table = history.tables.as_ref().unwrap()[0].clone();
+        table.rows[0][1] = Some(document.into());
+        history.set_tables([table].into_iter().collect());
+        history
+    };
+    let usual = baseline([(); 2].map(|()| with(r#"{"state": "done", "steps": ["a", "b"]}"#)));
+    for (document, expected) in [
+        (r#"{"state": "held", "steps": ["a", "b"]}"#, "jobs.log.state Replaced held done"),
+        (r#"{"state": "done", "steps": ["b", "a"]}"#, "jobs.log Replaced"),
+    ] {
+        assert_eq!(words(compare(&with(document), &usual).differences()), expected);
     }
 }
 

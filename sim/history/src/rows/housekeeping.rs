@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::mask::{TableId, id_of};
+use super::table::{TableId, id_of};
 use super::write::RowWrite;
 use crate::cause::Rhythm;
 use crate::history::History;

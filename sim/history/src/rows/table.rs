@@ -6,6 +6,8 @@ use holdover_standin::words;
 use holdover_wire::field_name;
 use jiff::civil::Date;
 
+use crate::comparison::{is_generated, replace_words};
+
 /// Among the declared values of a column, it stands for any but `NULL`.
 pub const ANY_VALUE: &str = "*";
 
@@ -22,6 +24,13 @@ const NO_IDS: &str = "paid unpaid prepaid repaid valid invalid void bid";
 
 /// The values of a row, as text. `None` is `NULL`.
 pub type Row = Vec<Option<String>>;
+
+/// The role that has a table, and its path without generated parts. Replicas share it.
+pub type TableId = (Arc<str>, String);
+
+pub(crate) fn id_of(table: &Table) -> TableId {
+    (Arc::clone(&table.role), replace_words(&table.path, is_generated))
+}
 
 /// One column of a table.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -99,6 +108,11 @@ impl Table {
             rows: Vec::new(),
             extent,
         }
+    }
+
+    /// Whether any of its rows were.
+    pub(crate) fn is_read(&self) -> bool {
+        matches!(self.extent, Extent::Whole | Extent::Changed)
     }
 
     pub(crate) fn place_of(&self, column: &str) -> Option<usize> {

@@ -8,7 +8,7 @@ use holdover_wire::Change;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::OutsideWrite;
-use crate::rows::{RowWrite, layout};
+use crate::rows::{RowWrite, evidence};
 
 /// The clearest comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,5 +71,5 @@ fn is_ignored(note: &RowWrite, run: &History, reference: &History, baseline: &Ba
             && read_count < note.access.fields.len()
     });
     sets_ignored_column
-        && layout::differences(run, reference, &baseline.layout).is_some_and(|all| all.is_empty())
+        && evidence::differences(run, reference, &baseline.layout).is_some_and(|all| all.is_empty())
 }

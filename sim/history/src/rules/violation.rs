@@ -94,6 +94,8 @@ pub enum Doubt {
     RaceResult,
     /// Another MCP call may have changed the number of writes, in a way that no reference shows.
     OtherCall,
+    /// An order of the MCP calls that could not be tried may explain the state.
+    UntriedOrder,
     /// A write that names no call may have taken the place of the missing one.
     Substitute,
     /// What a replaced worker has changed may be bookkeeping.

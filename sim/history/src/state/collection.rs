@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use holdover_standin::words;
+use holdover_wire::field_name;
 
 use super::leaves::Leaf;
 use super::queues;
@@ -28,14 +29,31 @@ pub struct CollectionId {
 }
 
 impl CollectionId {
-    pub(crate) fn project_depth(&self) -> usize {
-        self.project_depth
+    /// The reason why its keys or files are no direct evidence in any run.
+    pub(crate) fn apart(&self) -> Option<Omission> {
+        self.apart
+    }
+
+    /// The name of a field, which for a plain value or a member is that of the collection.
+    pub(crate) fn name_of<'a>(&'a self, path: &'a str) -> &'a str {
+        if matches!(path, "value" | "[]" | "lines[]") { self.local(&self.pattern) } else { path }
+    }
+
+    /// Whether a field is named like one with serial ids.
+    pub(crate) fn has_id_in(&self, path: &str) -> bool {
+        is_id(self.name_of(path))
     }
 
     /// Its pattern or the name of one of its records, without the project's directory.
     pub(crate) fn local<'a>(&self, name: &'a str) -> &'a str {
         name.splitn(self.project_depth + 1, '/').last().unwrap_or(name)
     }
+}
+
+pub(crate) fn is_id(name: &str) -> bool {
+    field_name::split(name)
+        .last()
+        .is_some_and(|word| words::is_among(word, "id ids pk seq sequence"))
 }
 
 /// One value of a field.
@@ -55,6 +73,18 @@ pub struct Value {
 }
 
 impl Value {
+    /// `now_s` is near the clocks of the run, and `replicas` are its interchangeable hosts.
+    pub(crate) fn new(record: &Arc<str>, text: String, now_s: i64, replicas: &[String]) -> Self {
+        let timeless = mask_times(&hide_replicas(&text, replicas), now_s);
+        let time_s = if timeless == "*" { unix_s(&text) } else { None };
+        let record = Arc::clone(record);
+        Self { record, text, timeless, time_s, is_failure: false, is_declared: false }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        matches!(&*self.text, "" | "null")
+    }
+
     pub(crate) fn number(&self) -> Option<f64> {
         self.timeless.parse().ok().filter(|number: &f64| number.is_finite())
     }
@@ -150,11 +180,9 @@ impl State {
             }
             for leaf in std::mem::take(&mut record.leaves) {
                 let is_failure = records_failure(&record, &leaf);
-                let timeless = mask_times(&hide_replicas(&leaf.value, replicas), now_s);
-                let time_s = if timeless == "*" { unix_s(&leaf.value) } else { None };
-                let record = Arc::clone(&name);
                 let Leaf { path, value: text, is_declared, .. } = leaf;
-                let value = Value { record, text, timeless, time_s, is_failure, is_declared };
+                let value =
+                    Value { is_failure, is_declared, ..Value::new(&name, text, now_s, replicas) };
                 collection.fields.entry(path).or_default().push(value);
             }
         }
@@ -187,7 +215,7 @@ impl State {
     }
 
     /// Whether its files are empty, and only their lines in another state show that they are logs.
-    pub(super) fn is_empty_log(&self, id: &CollectionId, other: &Self) -> bool {
+    pub(crate) fn is_empty_log(&self, id: &CollectionId, other: &Self) -> bool {
         let as_log = || CollectionId { apart: Some(Omission::Log), ..id.clone() };
         let is_empty = |collection: &Collection| collection.fields.len() == 1;
         self.collections.get(id).is_some_and(is_empty)
@@ -195,15 +223,20 @@ impl State {
             && other.collections.contains_key(&as_log())
     }
 
-    /// Whether nothing can be said about a collection. A run may have had no id for a read.
-    pub(crate) fn omits(&self, id: &CollectionId) -> bool {
+    /// Whether the content of a collection is known, even if that is nothing. A run may have had no id for a read.
+    pub(crate) fn has_read(&self, id: &CollectionId) -> bool {
         match self.collections.get(id) {
-            Some(collection) => collection.omission.is_some(),
+            Some(collection) => collection.omission.is_none_or(Omission::has_content),
             None => {
-                id.source == Source::Read
-                    || self.unread.contains(&(id.source, Arc::clone(&id.role)))
+                id.source != Source::Read
+                    && !self.unread.contains(&(id.source, Arc::clone(&id.role)))
             }
         }
+    }
+
+    /// Whether a collection is no direct evidence.
+    pub(crate) fn omits(&self, id: &CollectionId) -> bool {
+        !self.has_read(id) || self.collections.get(id).is_some_and(|own| own.omission.is_some())
     }
 
     /// The records of a failure that another state lacks, each with its collection and path.

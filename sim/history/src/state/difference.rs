@@ -1,16 +1,23 @@
-//! The fields in which the states of two runs differ.
+//! The answers, keys and files of the [comparison](crate::diff) that may be direct evidence, field by field.
+//!
+//! Those are in collections on whose records the fault-free runs agree. Two records that have swapped their values are left
+//! to the [outcomes](crate::outcome), and so are the words of a value whose numbers vary.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use holdover_wire::field_name::announces_credential;
 
-use super::collection::{CollectionId, State, Value};
+use super::collection::{CollectionId, State};
+use super::field_difference::FieldDifference;
 use super::files;
-use super::layout::{Layout, Precision};
 use super::leaves::SIZE;
 use super::record::{PRESENCE, Source};
-use super::shape::Ids;
-use crate::comparison::replace_words;
+use crate::diff::compared::Diff;
+use crate::diff::entry::MASK;
+use crate::diff::items::CollectionKey;
+use crate::diff::layout::Layout;
+use crate::diff::precision::Precision;
+use crate::history::History;
 
 /// Compression moves the size of a whole file by less than a tenth.
 const WHOLE_SHARE_MIN: f64 = 0.9;
@@ -35,88 +42,31 @@ impl Difference {
     }
 }
 
-/// A field that differs.
-#[derive(Clone, Debug)]
-pub struct FieldDifference {
-    pub path: String,
-    /// The values that only the run has.
-    pub own: Vec<Value>,
-    /// Those that only the reference has.
-    pub usual: Vec<Value>,
-    /// Whether the run has nothing but further copies of the reference's values.
-    pub is_copy: bool,
-}
-
-impl FieldDifference {
-    /// Whether each of the run's values equals one of the reference's apart from its times.
-    pub(crate) fn is_only_in_times(&self) -> bool {
-        let is_usual = |own: &Value| self.usual.iter().any(|usual| usual.timeless == own.timeless);
-        !self.own.is_empty() && self.own.len() == self.usual.len() && self.own.iter().all(is_usual)
-    }
-
-    /// The run's number and the reference's for each value, if only numbers have changed.
-    pub(crate) fn numbers(&self) -> Option<Vec<[f64; 2]>> {
-        let sorted = |values: &[Value]| {
-            let mut numbers = values.iter().map(Value::number).collect::<Option<Vec<_>>>()?;
-            numbers.sort_by(f64::total_cmp);
-            Some(numbers)
-        };
-        let pairs = sorted(&self.own)?.into_iter().zip(sorted(&self.usual)?);
-        (self.own.len() == self.usual.len()).then(|| pairs.map(Into::into).collect())
-    }
-
-    /// For each text that both sides have with other numbers, as in `8 seats left`, how much larger those of the run are.
-    pub(crate) fn growths(&self) -> BTreeMap<String, f64> {
-        let [own, usual] = [&self.own, &self.usual].map(|side| {
-            let mut sums = BTreeMap::<_, f64>::new();
-            for value in side {
-                let mut sum = 0.0;
-                let shape = replace_words(&value.timeless, |word| {
-                    let number = word.parse::<f64>().ok().filter(|number| number.is_finite());
-                    sum += number.unwrap_or(0.0);
-                    number.is_some()
-                });
-                *sums.entry(shape.replace("-*", "*")).or_default() += value.number().unwrap_or(sum);
-            }
-            sums
-        });
-        let growths =
-            own.into_iter().filter_map(|(shape, sum)| Some((sum - usual.get(&shape)?, shape)));
-        growths.map(|(growth, shape)| (shape, growth)).collect()
-    }
-
-    pub(crate) fn values(&self) -> impl Iterator<Item = &Value> {
-        self.own.iter().chain(&self.usual)
-    }
-}
-
-/// A number that varies among seeds counts only if it is off by one of the amounts that both runs have `drawn`.
-pub(crate) fn differences(states: [&State; 2], layout: &Layout, drawn: &[f64]) -> Vec<Difference> {
-    let ids: BTreeSet<_> = states.iter().flat_map(|state| state.collections.keys()).collect();
-    let unknown = Precision::Shapes(Ids::default());
+/// A number that varies among seeds counts only if it is off by one of the amounts that both runs have `drawn`. Empty
+/// unless both states were read.
+pub(crate) fn differences(runs: [&History; 2], layout: &Layout, drawn: &[f64]) -> Vec<Difference> {
+    let [Some(own), Some(usual)] = &runs.map(|run| layout.view(run)) else { return Vec::new() };
+    let states = [&**own, &**usual];
     let mut all = Vec::new();
-    for id in ids {
-        let has_moved =
-            id.source == Source::Key && states[0].redis_replicas != states[1].redis_replicas;
-        if has_moved || states.iter().any(|state| state.omits(id)) || !layout.compares(id) {
+    for records in Diff::new(runs[0], runs[1], layout).records(states) {
+        let CollectionKey::Records(id) = &records.key else { continue };
+        if id.apart().is_some() || !layout.has_fixed_records(id) {
             continue;
         }
-        if states[0].is_empty_log(id, states[1]) || states[1].is_empty_log(id, states[0]) {
-            continue;
-        }
-        let collections = states.iter().filter_map(|state| state.collections.get(id));
-        let paths: BTreeSet<_> = collections.flat_map(|one| one.fields.keys()).collect();
-        let mut fields = Vec::new();
-        for path in paths {
-            let sides = states.map(|state| state.values(id, path));
-            let precision = layout.precision(id, path).unwrap_or(&unknown);
-            let mut found = field(path, sides, precision);
-            if found.is_none() && matches!(precision, Precision::Count(_)) && !drawn.is_empty() {
+        let learned = &records.learned;
+        let mut fields = records.differing_fields(|path, masked| match learned.precision(path) {
+            Some(Precision::Presence) => None,
+            Some(Precision::Words(shared)) if !shared.contains(masked) => Some(MASK),
+            _ => Some(masked),
+        });
+        for (path, precision) in learned.precisions() {
+            if matches!(precision, Precision::Words(_) | Precision::Count(_))
+                && fields.iter().all(|field| field.path != *path)
+            {
                 let is_drawn = |[own, usual]: &[f64; 2]| drawn.contains(&(own - usual).abs());
-                found = field(path, sides, &Precision::Values)
-                    .filter(|one| one.numbers().is_some_and(|pairs| pairs.iter().all(is_drawn)));
+                let numbers = differing_numbers(states, id, path);
+                fields.extend(numbers.filter(|one| one.numbers().iter().flatten().all(is_drawn)));
             }
-            fields.extend(found);
         }
         // The bodies of two statuses have nothing in common.
         if id.source == Source::Read && fields.first().is_some_and(|one| one.path == PRESENCE) {
@@ -138,12 +88,11 @@ pub(crate) fn expiring_numbers(states: [&State; 2]) -> Vec<Difference> {
     }
     let expiring = states[0].collections.iter().filter(|(_, keys)| keys.expires_late());
     let all = expiring.map(|(id, collection)| {
-        let fields = collection.fields.keys().filter_map(|path| {
-            field(path, states.map(|state| state.values(id, path)), &Precision::Values)
-        });
+        let fields =
+            collection.fields.keys().filter_map(|path| differing_numbers(states, id, path));
         Difference {
             id: id.clone(),
-            fields: fields.filter(|field| field.numbers().is_some()).collect(),
+            fields: fields.collect(),
             is_torn: false,
             names_credential: Difference::names_credential(states, id),
         }
@@ -151,15 +100,16 @@ pub(crate) fn expiring_numbers(states: [&State; 2]) -> Vec<Difference> {
     all.filter(|difference| !difference.fields.is_empty()).collect()
 }
 
-fn field(path: &str, sides: [&[Value]; 2], precision: &Precision) -> Option<FieldDifference> {
-    let [own, usual] =
-        precision.surpluses(sides).map(|side| side.into_iter().cloned().collect::<Vec<_>>());
-    if own.is_empty() && usual.is_empty() {
-        return None;
-    }
-    let known: BTreeSet<_> = sides[1].iter().map(|value| precision.key(value)).collect();
-    let is_copy = usual.is_empty() && own.iter().all(|value| known.contains(&precision.key(value)));
-    Some(FieldDifference { path: path.into(), own, usual, is_copy })
+/// A field in which only numbers have changed, however little of it the fault-free runs agree on.
+fn differing_numbers(
+    states: [&State; 2],
+    id: &CollectionId,
+    path: &str,
+) -> Option<FieldDifference> {
+    let sides = states.map(|state| {
+        state.values(id, path).iter().map(|value| (value.timeless.as_str(), value)).collect()
+    });
+    FieldDifference::of(path, sides).filter(|field| field.numbers().is_some())
 }
 
 /// A further file, as a failed upload leaves, takes the place of none.

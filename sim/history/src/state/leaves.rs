@@ -81,7 +81,7 @@ fn hash(bytes: &[u8]) -> String {
     format!("{HASH_MARK}{:08x}", hasher.finish() >> 32)
 }
 
-pub(super) fn is_hash(value: &str) -> bool {
+pub(crate) fn is_hash(value: &str) -> bool {
     value.starts_with(HASH_MARK)
 }
 

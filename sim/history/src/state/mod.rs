@@ -3,29 +3,27 @@
 //! Each is a [`Record`] with a name and some leaves. Records whose names differ only in ids form a *collection*, such as
 //! `order:*`. A *field* is one path in a collection, such as `items[].price`, and has the values of all its records in any
 //! order. So neither an id nor an order matters, but every doubled, missing or changed value does.
-//!
-//! This does not see two records of one collection that have swapped their values.
 
 pub(crate) mod collection;
 mod compression;
 mod coverage;
 mod difference;
+mod field_difference;
 mod files;
-pub(crate) mod layout;
 pub(crate) mod leaves;
-mod names;
+pub(crate) mod names;
 mod page;
 mod queues;
 pub mod read_back;
 mod record;
-mod shape;
 pub(crate) mod writes;
 
 pub use collection::{CollectionId, State, Value};
 pub use compression::BYTES_MAX;
 pub use coverage::{Coverage, coverage};
-pub use difference::{Difference, FieldDifference};
+pub use difference::Difference;
 pub(crate) use difference::{differences, expiring_numbers};
+pub use field_difference::FieldDifference;
 pub use files::FilePath;
 pub use leaves::Leaf;
 pub(crate) use leaves::SIZE;

@@ -150,7 +150,7 @@ fn names_in<'a>(
 }
 
 impl Names {
-    pub(super) fn learn(states: &[&State]) -> Self {
+    pub(crate) fn learn(states: &[&State]) -> Self {
         let mut names = Self::default();
         names.learn_families(states);
         let states: Vec<_> = states.iter().map(|state| names.apply(state)).collect();

@@ -61,6 +61,13 @@ pub enum Omission {
     Fails(u16),
 }
 
+impl Omission {
+    /// Whether such a record is read all the same. It is no direct evidence, but may be a part of an outcome.
+    pub(crate) fn has_content(self) -> bool {
+        matches!(self, Self::Queue | Self::Expires)
+    }
+}
+
 /// The value of a key.
 pub enum Content {
     String(Bytes),

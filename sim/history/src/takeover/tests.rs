@@ -264,6 +264,26 @@ fn the_log_shows_the_claim_of_a_worker_that_never_polls() {
     assert_eq!(notified(at_once, &[1, 3, 2, 4]), 0);
 }
 
+#[test]
+fn a_row_that_two_jobs_of_one_worker_have_set_is_not_held() {
+    let claim_count = |accounts: [u8; 2]| {
+        let mut usual = run(&[], |script| {
+            for account in accounts {
+                script.sql("a", "SELECT jobs | state=10", 1);
+                script.returns(&format!("id={account}"));
+                script.sql("a", "UPDATE jobs SET cents = ? | id=1", 1);
+            }
+            script.sql("a", "SELECT jobs | state=10", 0);
+        });
+        for call in &mut usual.operations {
+            call.is_idle = !call.writes;
+        }
+        log_changes(&mut usual, &[1, 1]);
+        crate::work::logged_claims::of(&usual).len()
+    };
+    assert_eq!([[1, 2], [1, 1]].map(claim_count), [1, 0]);
+}
+
 /// A poll that lists jobs, each with the answer to the request for it. An empty answer refuses the job.
 type Listing<'a> = &'a [(u8, &'a str)];
 

@@ -207,6 +207,12 @@ impl Wording<'_> {
             Evidence::InspectedWrite { write, explanation, remedies } => {
                 Words::of_write(write, explanation.as_str(), remedies.clone())
             }
+            Evidence::InspectedRead { server, tool, explanation } => Words {
+                host: server.clone(),
+                subject: tool.clone(),
+                problem: explanation.as_str().into(),
+                remedies: Vec::new(),
+            },
             Evidence::Inspection { explanation, remedies } => Words {
                 problem: explanation.as_str().into(),
                 remedies: remedies.clone(),

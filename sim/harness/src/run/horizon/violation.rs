@@ -70,7 +70,9 @@ impl Violation {
             | Evidence::State { .. } => {
                 symptom.site = diagnosis.as_ref().map(|diagnosis| diagnosis.site.to_string());
             }
-            Evidence::Inspection { .. } | Evidence::InspectedWrite { .. } => {}
+            Evidence::Inspection { .. }
+            | Evidence::InspectedWrite { .. }
+            | Evidence::InspectedRead { .. } => {}
         }
         Self { diagnosis, ..violation }
     }

@@ -1,11 +1,12 @@
 //! The outcomes of a run without a failure. They are found after its verdict, so they change neither that nor its digest.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_history::History;
 use holdover_history::check::{DefaultRule, Ending, NotJudged, Remark, Stage, Visibility};
-use holdover_history::outcome::{Change, Gap, Outcome};
+use holdover_history::outcome::{Change, Gap, Kind, Outcome};
 use holdover_history::rules::Doubt;
 
 use super::Trial;
@@ -63,13 +64,17 @@ impl Trial<'_> {
 
     /// Adds what the checks of a run without a failure could not decide. `activity` must have their results.
     pub(in crate::run) fn add_undecided_checks(&self, activity: &mut Activity, is_compared: bool) {
-        let has_difference = activity.outcomes.iter().any(Outcome::is_of_data);
+        let differences = activity.outcomes.iter().flat_map(|outcome| &outcome.differences);
+        let differing_hosts: BTreeSet<_> = differences
+            .filter(|difference| difference.kind != Kind::Check)
+            .map(|difference| difference.host.clone())
+            .collect();
         let has_known_failure = !self.execution.triage.matched.borrow().is_empty();
         for doubt in &activity.doubts {
-            let is_covered = match doubt.visibility {
+            let is_covered = match &doubt.visibility {
                 Visibility::Whole if has_known_failure => doubt.doubt == Doubt::Recorded,
                 Visibility::Whole => is_compared,
-                Visibility::Partial => has_difference,
+                Visibility::Partial(role) => differing_hosts.contains(&**role),
                 Visibility::None => false,
             };
             if !is_covered && !activity.outcomes.contains(&doubt.outcome) {

@@ -155,7 +155,8 @@ impl<'a, 'b> View<'a, 'b> {
             | Evidence::Writes { .. }
             | Evidence::Output(_)
             | Evidence::Inspection { .. }
-            | Evidence::InspectedWrite { .. } => return None,
+            | Evidence::InspectedWrite { .. }
+            | Evidence::InspectedRead { .. } => return None,
         };
         let site = self.site(anomaly)?;
         let mut diagnosis =
@@ -236,7 +237,10 @@ impl<'a, 'b> View<'a, 'b> {
             Evidence::State { violation, .. } => {
                 Some(FailureSite::of_data(site_label(&violation.difference.id, secrets)))
             }
-            Evidence::Write(_) | Evidence::Output(_) | Evidence::Inspection { .. } => None,
+            Evidence::Write(_)
+            | Evidence::Output(_)
+            | Evidence::Inspection { .. }
+            | Evidence::InspectedRead { .. } => None,
         }
     }
 

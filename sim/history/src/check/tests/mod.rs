@@ -156,7 +156,8 @@ impl Run for Literal {
         let rules = self.current(&self.outputs)?.split_whitespace();
         let complaints = rules.map(|word| {
             let write = || self.history().writes[0].clone().into();
-            let guess = word.ends_with('?').then(|| (Doubt::OtherCall, write()));
+            let guess =
+                word.ends_with('?').then(|| (Doubt::OtherCall, super::Inspected::Write(write())));
             Complaint {
                 rule: word.trim_end_matches('?').into(),
                 explanation: String::new(),

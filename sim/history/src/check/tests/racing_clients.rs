@@ -166,7 +166,7 @@ fn a_row_that_an_unseen_order_may_lack_needs_review_unless_time_removes_it() {
 #[test]
 fn a_log_whose_entries_repeat_is_left_out() {
     let polls = Jobs("id owner", ["1 ann, 2 ann, 3 bob", "1 ann, 2 bob"]);
-    assert!(Baseline::learn(polls.runs()).layout.compared.is_empty());
+    assert!(Baseline::learn(polls.runs()).layout.fixed_tables().next().is_none());
 }
 
 #[test]

@@ -23,11 +23,11 @@ use super::rows::bookkeeping::differences;
 use super::rows::claims::Claims;
 use super::violation::Doubt;
 use crate::baseline::Baseline;
+use crate::diff::layout::Layout;
 use crate::history::History;
 use crate::outside::landed;
 use crate::race::{self, JobStart};
 use crate::rows::TableDifference;
-use crate::rows::layout::Layout;
 use crate::text::{Words, common, words_of};
 
 /// The ways in which a race can be wrong.

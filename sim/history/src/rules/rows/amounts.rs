@@ -12,8 +12,8 @@ use crate::baseline::Baseline;
 use crate::changes::{Version, key_of};
 use crate::history::History;
 use crate::operation::HostKind;
-use crate::rows::mask::TableId;
-use crate::rows::{Fields, RowDifference, RowWrite, TableDifference, kinds, layout};
+use crate::rows::TableId;
+use crate::rows::{Fields, RowDifference, RowWrite, TableDifference, evidence, kinds};
 use crate::text::{Words, body_of};
 
 /// The difference of two decimal amounts is not exact in binary.
@@ -139,15 +139,15 @@ fn drawn_numbers(run: &History, baseline: &Baseline) -> Words {
 /// A column that varies among seeds, and that the run has set more often than its reference.
 struct Suspect<'a> {
     table: &'a TableId,
-    column: &'a str,
+    column: String,
     write: &'a RowWrite,
     repetitions: usize,
 }
 
 fn suspects<'a>(run: &History, reference: &'a History, baseline: &'a Baseline) -> Vec<Suspect<'a>> {
     let mut suspects = Vec::new();
-    for (table, layout) in &baseline.layout.compared {
-        for column in layout.varying_columns() {
+    for table in baseline.layout.fixed_tables() {
+        for column in evidence::varying_columns(&baseline.layout.of_table(table)) {
             let sets =
                 |write: &&RowWrite| write.assigns(column) && write.goes_to(&table.0, &table.1);
             let Some(write) = reference.row_writes.iter().rfind(sets) else { continue };
@@ -156,7 +156,12 @@ fn suspects<'a>(run: &History, reference: &'a History, baseline: &'a Baseline) -
             if own > usual
                 && baseline.has_value(table, column, |value| whole_number(value).is_some())
             {
-                suspects.push(Suspect { table, column, write, repetitions: own - usual });
+                suspects.push(Suspect {
+                    table,
+                    column: column.into(),
+                    write,
+                    repetitions: own - usual,
+                });
             }
         }
     }
@@ -165,7 +170,8 @@ fn suspects<'a>(run: &History, reference: &'a History, baseline: &'a Baseline) -
 
 /// Whether the workload sends numbers that depend on its seed, and has columns that do.
 pub(crate) fn can_vary(baseline: &Baseline) -> bool {
-    baseline.layout.compared.values().any(|table| table.varying_columns().next().is_some())
+    let layout = &baseline.layout;
+    layout.fixed_tables().any(|id| evidence::varying_columns(&layout.of_table(id)).next().is_some())
         && baseline.runs.first().is_some_and(|run| !drawn_numbers(run, baseline).is_empty())
 }
 
@@ -179,12 +185,10 @@ pub fn doubled(run: &History, reference: &History, baseline: &Baseline) -> Vec<R
     let drawn = &drawn_numbers(run, baseline) & &reference.sent_words();
     let violations = suspects(run, reference, baseline).into_iter().filter_map(|suspect| {
         let Suspect { table: id, column, write, repetitions } = suspect;
-        let mut exact = baseline.layout.clone();
-        exact.compared.retain(|other, _| other == id);
-        exact.compared.get_mut(id)?.compare_values_of(column);
-        let mut tables = layout::differences(run, reference, &exact)?.into_iter();
+        let exact = baseline.layout.with_values_of(id, &column);
+        let mut tables = evidence::differences(run, reference, &exact)?.into_iter();
         let mut table = tables.find(|table| table.id() == *id)?;
-        table.rows.retain(|row| is_off_by_amount(row.values_of(column), &drawn, repetitions));
+        table.rows.retain(|row| is_off_by_amount(row.values_of(&column), &drawn, repetitions));
         (!table.rows.is_empty()).then(|| RowViolation {
             breach: RowBreach::Repeated,
             table,

@@ -4,10 +4,12 @@ use holdover_standin::words;
 use memchr::memmem;
 
 use super::claims::Claims;
+use crate::diff::layout::Layout;
+use crate::diff::pairing::has_grown_by;
 use crate::history::History;
 use crate::operation::Operation;
-use crate::rows::layout::{self, Layout};
-use crate::rows::{RowDifference, TableDifference, has_grown_by, kinds};
+use crate::rows::evidence;
+use crate::rows::{RowDifference, TableDifference, kinds};
 
 /// The compared tables that differ in anything else. `None` unless the rows of both runs were read.
 pub(in crate::rules) fn differences(
@@ -15,7 +17,7 @@ pub(in crate::rules) fn differences(
     reference: &History,
     layout: &Layout,
 ) -> Option<Vec<TableDifference>> {
-    let mut tables = layout::differences(run, reference, layout)?;
+    let mut tables = evidence::differences(run, reference, layout)?;
     if tables.is_empty() {
         return Some(tables);
     }

@@ -10,7 +10,7 @@ use crate::cause::Rhythm;
 use crate::history::History;
 use crate::operation::HostKind;
 use crate::outside::OutsideWrite;
-use crate::rows::varying::day_of;
+use crate::rows::days::day_of;
 use crate::rows::{RowWrite, TableDifference};
 use crate::text::{Words, is_name};
 use crate::work::{Attempt, logged_claims};

@@ -10,8 +10,9 @@ use super::{
     values,
 };
 use crate::baseline::Baseline;
+use crate::diff::entry::MASK;
 use crate::history::History;
-use crate::rows::mask::{MASK, id_of};
+use crate::rows::id_of;
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, kinds};
 use crate::rules::attempts;
 use crate::rules::inputs::ChangedInputs;

@@ -2,7 +2,7 @@
 
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::rows::{ANY_VALUE, Column, RowDifference, layout};
+use crate::rows::{ANY_VALUE, Column, RowDifference, evidence};
 use crate::text::ASSUMED_STATES;
 
 fn is_declared_failure(column: &Column, value: &str) -> bool {
@@ -35,6 +35,6 @@ pub(crate) fn has_ended(row: &RowDifference) -> bool {
 }
 
 pub(crate) fn has_ended_row(run: &History, reference: &History, baseline: &Baseline) -> bool {
-    let tables = layout::differences(run, reference, &baseline.layout).unwrap_or_default();
+    let tables = evidence::differences(run, reference, &baseline.layout).unwrap_or_default();
     tables.iter().flat_map(|table| &table.rows).any(has_ended)
 }

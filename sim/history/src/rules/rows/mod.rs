@@ -32,8 +32,9 @@ use super::violation::Doubt;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::OutsideWrite;
-use crate::rows::mask::{TableId, TableLayout, id_of};
-use crate::rows::{RowWrite, Table, TableDifference, layout};
+use crate::rows::{RowWrite, Table, TableDifference, evidence};
+use crate::rows::{TableId, id_of};
+use crate::snapshot::outer_field;
 use crate::webhook::order;
 use claims::Claims;
 use comparison::Comparison;
@@ -128,7 +129,7 @@ impl Judgement {
 /// The tables of the first fault-free run, each with whether it is compared.
 pub fn tables(baseline: &Baseline) -> impl Iterator<Item = (&Table, bool)> {
     let tables = baseline.runs.iter().find_map(|run| run.tables.as_ref());
-    let is_compared = |table| baseline.layout.compared.contains_key(&id_of(table));
+    let is_compared = |table| baseline.layout.is_fixed(&id_of(table));
     tables.into_iter().flatten().map(move |table| (table, is_compared(table)))
 }
 
@@ -175,13 +176,18 @@ pub(crate) fn differing_tables(
     reference: &History,
     baseline: &Baseline,
 ) -> Option<BTreeSet<TableId>> {
-    let differences = layout::differences(run, reference, &baseline.layout)?;
+    let differences = evidence::differences(run, reference, &baseline.layout)?;
     Some(differences.iter().map(TableDifference::id).collect())
 }
 
 /// The columns and JSON leaves of a compared table whose values vary among fault-free runs.
 pub fn left_out(table: &Table, baseline: &Baseline) -> BTreeSet<String> {
-    baseline.layout.compared.get(&id_of(table)).map_or_default(TableLayout::left_out)
+    let usual = baseline.layout.of_table(&id_of(table));
+    let leaves = evidence::varying_fields(&usual).filter_map(|field| {
+        let (column, rest) = field.split_once('.')?;
+        (outer_field(field) == column).then(|| format!("{column}.{}", outer_field(rest)))
+    });
+    evidence::varying_columns(&usual).map(String::from).chain(leaves).collect()
 }
 
 /// Whether a run has written to a table from some time on.

@@ -11,7 +11,7 @@ use super::values::has_word;
 use crate::history::History;
 use crate::operation::Operation;
 use crate::request::ClientRequest;
-use crate::rows::mask::id_of;
+use crate::rows::id_of;
 use crate::rows::{RowDifference, TableDifference, kinds};
 use crate::rules::superseded::Versions;
 use crate::text::{Words, request_line};

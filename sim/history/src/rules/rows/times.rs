@@ -16,8 +16,8 @@ use super::claims::Claims;
 use super::{RowBreach, RowViolation};
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::rows::mask::id_of;
-use crate::rows::varying::day_of;
+use crate::rows::days::day_of;
+use crate::rows::id_of;
 use crate::rows::{RowDifference, Table, TableDifference};
 use crate::rules::violation::Doubt;
 
@@ -35,7 +35,9 @@ pub fn extended(
     let explained_s = (clocks.latest_s - clocks.earliest_s).max(usual_s).saturating_add(MARGIN_S);
     let mut violations = Vec::new();
     for usual in reference.tables.iter().flatten() {
-        let Some(layout) = baseline.layout.compared.get(&id_of(usual)) else { continue };
+        if !baseline.layout.is_fixed(&id_of(usual)) {
+            continue;
+        }
         let Some(own) = run.tables.iter().flatten().find(|own| own.path == usual.path) else {
             continue;
         };
@@ -45,7 +47,10 @@ pub fn extended(
         });
         let is_repeated = own_writes.len() > usual_writes.len()
             && usual_writes.iter().all(|write| baseline.write_kinds.is_steady(write));
-        let found = layout.columns().filter(|_| is_repeated).find_map(|column| {
+        if !is_repeated {
+            continue;
+        }
+        let found = usual.columns.iter().map(|column| &column.name).find_map(|column| {
             // The write to a file does not list its times.
             let write =
                 usual_writes.iter().rfind(|write| write.call.is_none() || write.assigns(column))?;
@@ -63,7 +68,7 @@ pub fn extended(
             table,
             write: Some(write.clone()),
             is_against_least: false,
-            doubt: is_doubtful.then_some(Doubt::Rows),
+            doubt: is_doubtful.then_some(Doubt::Bookkeeping),
         }));
     }
     violations

@@ -23,7 +23,7 @@ use crate::operation::HostKind;
 use crate::outside::{OutsideWrite, lasting_effects};
 use crate::purpose::Purpose;
 use crate::rows::kinds::with_statement;
-use crate::rows::{RowDifference, RowWrite, TableDifference, layout, suggests_log};
+use crate::rows::{RowDifference, RowWrite, TableDifference, evidence, suggests_log};
 use crate::rules::violation::{Doubt, is_declared_effect};
 use crate::text::ASSUMED_STATES;
 
@@ -116,7 +116,7 @@ fn first_disagreement(
                 bounds.least.is_none_or(|least| landed(run, effect) <= landed(least, effect));
             // If a later effect replaces an earlier one, both references have as many, and either's rows are right.
             let has_rows_of = |least| {
-                layout::differences(run, least, &baseline.layout)
+                evidence::differences(run, least, &baseline.layout)
                     .is_some_and(|tables| !tables.iter().any(|table| is_of_record(&table)))
             };
             if is_owed && bounds.least.is_some_and(has_rows_of) {
@@ -148,7 +148,7 @@ fn first_disagreement(
         if table.is_some() || missing_effects <= missing_records {
             return None;
         }
-        let against_least = layout::differences(run, least, &baseline.layout)?;
+        let against_least = evidence::differences(run, least, &baseline.layout)?;
         let table = against_least.iter().find(is_of_record)?;
         let doubt = is_log_without_amount(table, bounds.most, run).then_some(Doubt::Rows);
         violation(RowBreach::Unfounded(effect.clone().into()), table, true, doubt)

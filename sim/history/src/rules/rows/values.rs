@@ -5,8 +5,9 @@ use holdover_standin::words;
 use super::RowBreach;
 use super::amounts::{has_leaf_off_by_amount, is_off_by, is_off_by_amount};
 use super::failed_states::failed_column;
-use crate::rows::varying::{are_near, day_of};
-use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, has_grown_by};
+use crate::diff::pairing::has_grown_by;
+use crate::rows::days::{are_near, day_of};
+use crate::rows::{RowDifference, RowWrite, TableDifference, date_of};
 use crate::rules::inputs::ChangedInputs;
 use crate::text::Words;
 

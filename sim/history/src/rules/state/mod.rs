@@ -20,7 +20,7 @@ use super::inputs::ChangedInputs;
 use super::rows::amounts::are_equal;
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::rows::{TableDifference, layout, names_table};
+use crate::rows::{TableDifference, evidence, names_table};
 use crate::state::writes::Writes;
 use crate::state::{self, Difference, FieldDifference, PRESENCE, Value};
 
@@ -66,17 +66,17 @@ pub struct Circumstances {
 
 /// The collections that differ, apart from those in which SQL rows differ too. Empty unless both states were read.
 pub fn differences(run: &History, reference: &History, baseline: &Baseline) -> Vec<Difference> {
-    let [Some(own), Some(usual)] = &[run, reference].map(|run| baseline.state.view(run)) else {
+    let [Some(own), Some(usual)] = &[run, reference].map(|run| baseline.layout.view(run)) else {
         return Vec::new();
     };
     let drawn = &(&run.sent_words() & &reference.sent_words()) - &baseline.workload.constants;
     let drawn: Vec<f64> = drawn.iter().filter_map(|word| word.parse().ok()).collect();
-    let mut all = state::differences([own, usual], &baseline.state, &drawn);
+    let mut all = state::differences([run, reference], &baseline.layout, &drawn);
     all.extend(expiring::doubled_amounts([own, usual], run));
     if all.is_empty() {
         return all;
     }
-    let tables = layout::differences(run, reference, &baseline.layout).unwrap_or_default();
+    let tables = evidence::differences(run, reference, &baseline.layout).unwrap_or_default();
     let judged = super::retries::differing_tables(run, reference, baseline);
     for difference in &mut all {
         let origins = own.collections.get(&difference.id).into_iter().flat_map(|one| &one.origins);
@@ -92,7 +92,6 @@ pub fn differences(run: &History, reference: &History, baseline: &Baseline) -> V
             (read.is_empty() || counts_added_row(field, &read)) && !is_in_rows(field, &tables)
         });
     }
-    weight::remove_gaps(&mut all, run);
     all.retain(|difference| !difference.fields.is_empty());
     all
 }
@@ -129,7 +128,7 @@ pub fn judge(
     baseline: &Baseline,
     circumstances: Circumstances,
 ) -> Vec<StateViolation> {
-    let states = [run, reference].map(|run| baseline.state.view(run));
+    let states = [run, reference].map(|run| baseline.layout.view(run));
     let [Some(own), Some(usual)] = &states else { return Vec::new() };
     if differences.is_empty() {
         return Vec::new();

@@ -5,16 +5,17 @@
 use std::collections::BTreeSet;
 
 use holdover_standin::words;
-use holdover_wire::field_name;
 
 use super::{Circumstances, StateBreach, StateViolation, repetition};
 use crate::baseline::Baseline;
 use crate::comparison::replace_words;
+use crate::diff::gaps::is_chosen;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::suggests_log;
 use crate::rules::inputs::ChangedInputs;
 use crate::rules::superseded::Versions;
+use crate::state::collection::is_id;
 use crate::state::writes::Writes;
 use crate::state::{
     CollectionId, Difference, FieldDifference, PRESENCE, SIZE, Source, State, Value,
@@ -25,9 +26,6 @@ use crate::text::{Words, has_digit};
 const BOOKKEEPING: &str = "attempt attempts tries retry retries deliveries version revision rev etag epoch generation fence \
     fencing token lease seq sequence offset cursor duration elapsed latency took ms age uptime ttl worker leader pid host \
     hostname stat stats metrics requests hits misses cached errors failures restarts boots";
-
-/// PostgreSQL skips up to 32 numbers after a crash.
-const GAP_MAX: f64 = 100.0;
 
 /// How grave a difference is.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -42,73 +40,8 @@ pub(crate) fn is_bookkeeping(path: &str) -> bool {
     words::has_any(path.rsplit('.').next().unwrap_or_default(), BOOKKEEPING)
 }
 
-/// The name of a field, which for a plain value or a member is that of its collection.
-fn name_of<'a>(id: &'a CollectionId, field: &'a FieldDifference) -> &'a str {
-    if matches!(&*field.path, "value" | "[]" | "lines[]") {
-        id.local(&id.pattern)
-    } else {
-        &field.path
-    }
-}
-
 fn keys_of(fields: &[FieldDifference]) -> BTreeSet<&[u8]> {
     fields.iter().flat_map(FieldDifference::values).map(|value| value.record.as_bytes()).collect()
-}
-
-fn is_id(name: &str) -> bool {
-    field_name::split(name)
-        .last()
-        .is_some_and(|word| words::is_among(word, "id ids pk seq sequence"))
-}
-
-/// Whether a field refers to something by an id that a client has chosen, as with `{"assignee_id": 17}`.
-fn is_chosen(field: &FieldDifference, run: &History) -> bool {
-    let name = field.path.rsplit('.').next().unwrap_or_default();
-    let stem = words::tokens(name).next().filter(|stem| !matches!(*stem, "id" | "pk"));
-    run.requests.iter().any(|request| {
-        let is_sent = |value: &Value| request.tokens.contains(&value.text);
-        stem.is_some_and(|stem| request.tokens.contains(stem))
-            && field.usual.iter().any(is_sent)
-            && !field.own.iter().any(is_sent)
-    })
-}
-
-/// Removes the serial ids that have moved up, because an attempt has used up a number, and the texts that have those.
-pub(super) fn remove_gaps(all: &mut [Difference], run: &History) {
-    let mut moved = BTreeSet::new();
-    for Difference { id, fields, .. } in all.iter_mut() {
-        fields.retain(|field| {
-            let is_gap = |[own, usual]: &[f64; 2]| (1.0..=GAP_MAX).contains(&(own - usual));
-            let has_moved = is_id(name_of(id, field))
-                && !is_chosen(field, run)
-                && field.numbers().is_some_and(|pairs| pairs.iter().all(is_gap));
-            if has_moved {
-                moved.extend(field.values().map(|value| value.text.clone()));
-            }
-            !has_moved
-        });
-    }
-    for Difference { id, fields, .. } in all {
-        fields.retain(|field| {
-            let [own, usual] = [&field.own, &field.usual].map(|side| {
-                let without_ids = |value: &Value| {
-                    let is_own = |word: &str| {
-                        has_digit(word) && words::contains_whole(id.local(&value.record), word)
-                    };
-                    replace_words(&value.timeless, |word| moved.contains(word) || is_own(word))
-                };
-                let mut texts: Vec<_> = side.iter().map(without_ids).collect();
-                texts.sort();
-                texts
-            });
-            // A bare number may be an amount, unless it is in an index.
-            let is_index = id.source == Source::Key && field.path == "[]";
-            own != usual
-                || field
-                    .values()
-                    .any(|value| value.time_s.is_some() || value.number().is_some() && !is_index)
-        });
-    }
 }
 
 /// What is known about a run and one reference.
@@ -219,12 +152,11 @@ impl Scale<'_> {
 
     /// The weight of a field, in a collection that has lost or changed some value.
     fn of_field(&self, id: &CollectionId, field: &FieldDifference) -> Weight {
-        let name = name_of(id, field);
+        let name = id.name_of(&field.path);
         let is_changed = field.own.len() == field.usual.len();
         let is_amount = field.path != PRESENCE && field.numbers().is_some();
         let is_of_client = field.values().any(|value| self.mentions_client(value));
         let is_sum = is_amount && !field.values().all(|value| self.is_from_client(value));
-        let is_empty = |value: &Value| matches!(&*value.text, "null" | "");
         let is_page_text = field.path.starts_with('<');
         let is_number_in_text = is_changed && {
             let [own, usual] = [&field.own, &field.usual].map(|side| {
@@ -239,14 +171,16 @@ impl Scale<'_> {
             is_id(name)
                 && is_changed
                 && !is_chosen(field, self.run)
-                && field.values().all(|value| !is_empty(value)),
+                && field.values().all(|value| !value.is_empty()),
             // The references do not show whether it is random.
             is_changed
                 && !is_amount
                 && !is_of_client
-                && self.baseline.state.precision(id, &field.path).is_none(),
+                && self.baseline.layout.precision(id, &field.path).is_none(),
             // It may be a remark on an earlier attempt.
-            field.usual.iter().all(is_empty) && !is_of_client && self.writes.lacking.is_none(),
+            field.usual.iter().all(Value::is_empty)
+                && !is_of_client
+                && self.writes.lacking.is_none(),
             field.usual.is_empty() && !field.is_copy,
             is_page_text && !is_of_client && !is_number_in_text,
             self.writes.may_be_reordered

@@ -7,10 +7,10 @@ use holdover_standin::words;
 
 use super::weight::is_bookkeeping;
 use crate::baseline::Baseline;
+use crate::diff::precision::Precision;
 use crate::history::History;
 use crate::operation::HostKind;
 use crate::state::collection::Collection;
-use crate::state::layout::Precision;
 use crate::state::{CollectionId, PRESENCE, SIZE, Source, Value, is_embedded};
 use crate::text::{Words, has_digit, words_of};
 
@@ -23,11 +23,13 @@ pub(crate) fn may_show_work(baseline: &Baseline) -> bool {
 pub fn witnesses(baseline: &Baseline) -> Vec<CollectionId> {
     select(baseline, |id, collection, given| {
         let is_witness = |(path, values): (&String, &Vec<Value>)| {
-            let is_compared = match baseline.state.precision(id, path) {
+            let is_compared = match baseline.layout.precision(id, path) {
                 Some(precision) if values.iter().all(|value| precision.hides(value)) => false,
-                Some(Precision::Values | Precision::Shapes(_)) => path != SIZE,
-                Some(Precision::Count(shared)) => !shared.is_empty() || path.contains("[]"),
-                Some(Precision::Nothing(_)) | None => false,
+                Some(Precision::Values | Precision::Days | Precision::Shapes(_)) => path != SIZE,
+                Some(Precision::Words(shared) | Precision::Count(shared)) => {
+                    !shared.is_empty() || path.contains("[]")
+                }
+                _ => false,
             };
             // A page has some text whatever its data, so its address proves nothing.
             let is_frame =
@@ -54,10 +56,10 @@ fn select(
     is_wanted: impl Fn(&CollectionId, &Collection, &Words) -> bool,
 ) -> Vec<CollectionId> {
     let Some(run) = baseline.runs.first() else { return Vec::new() };
-    let Some(state) = baseline.state.view(run) else { return Vec::new() };
+    let Some(state) = baseline.layout.view(run) else { return Vec::new() };
     let given = given_words(run);
     let selected = state.collections.iter().filter(|(id, collection)| {
-        baseline.state.compares(id)
+        baseline.layout.has_fixed_records(id)
             && is_about_work(run, id, collection, &given)
             && is_wanted(id, collection, &given)
     });

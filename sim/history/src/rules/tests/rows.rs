@@ -32,7 +32,7 @@ fn judge_with(
 ) -> Vec<String> {
     let baseline = Baseline::learn(usual.map(Arc::new).into());
     let bounds = Bounds { most: &baseline.runs[0], least, has_copy };
-    let all = baseline.layout.compared.keys().cloned().collect();
+    let all = baseline.layout.fixed_tables().cloned().collect();
     let violations = rows::judge(own, bounds, &baseline, &all).unwrap().violations;
     let names = violations.iter().map(|violation| {
         let name = match violation.breach {

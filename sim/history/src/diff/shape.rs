@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use super::collection::Value;
-use super::leaves::is_hash;
 use crate::comparison::{is_generated, replace_words};
+use crate::state::leaves::is_hash;
 use crate::text::{Words, common, group, has_digit};
 
 /// The lengths of the ids that may lack a digit.
@@ -18,7 +17,7 @@ const ID_BYTES_MAX: usize = 64;
 const BASE64_BYTES_MIN: usize = 40;
 
 /// What is known of the ids in a field. By default, only a long word with a digit is one.
-#[derive(Clone, Default, PartialEq, Eq, Debug)]
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Ids {
     /// The words and tokens that every run has.
     constants: Words,
@@ -30,8 +29,8 @@ fn ends_token(letter: char) -> bool {
     !letter.is_alphanumeric() && letter != '-' && letter != '_'
 }
 
-fn tokens(values: &[Value]) -> impl Iterator<Item = &str> {
-    values.iter().flat_map(|value| value.timeless.split(ends_token))
+fn tokens<'a>(texts: &[&'a str]) -> impl Iterator<Item = &'a str> {
+    texts.iter().flat_map(|text| text.split(ends_token))
 }
 
 fn is_number(word: &str) -> bool {
@@ -39,11 +38,11 @@ fn is_number(word: &str) -> bool {
 }
 
 impl Ids {
-    pub(super) fn learn(runs: &[&[Value]]) -> Self {
+    pub(super) fn learn(runs: &[Vec<&str>]) -> Self {
         let constants = common(runs.iter().map(|run| {
             let mut words: Words = tokens(run).map(Into::into).collect();
-            for value in *run {
-                replace_words(&value.timeless, |word| words.insert(word.into()));
+            for text in run {
+                replace_words(text, |word| words.insert(word.into()));
             }
             words
         }));
@@ -79,15 +78,16 @@ impl Ids {
     }
 
     /// A value without its ids. An amount that every run has stays, however many digits it has, and so does a hash.
-    pub(super) fn shape(&self, value: &Value) -> String {
-        if is_hash(&value.text) {
-            return value.text.clone();
+    /// `masked` is the text that was `read`, without its times.
+    pub(super) fn shape(&self, read: &str, masked: &str) -> String {
+        if is_hash(read) {
+            return read.into();
         }
-        if is_encoded(value) {
+        if is_encoded(read) {
             return "*".into();
         }
         let mut text = String::new();
-        for piece in value.timeless.split_inclusive(ends_token) {
+        for piece in masked.split_inclusive(ends_token) {
             let token = piece.trim_end_matches(ends_token);
             let id = self.without_prefix(token);
             if self.lengths.contains(&id.len()) && !self.constants.contains(token) {
@@ -103,8 +103,7 @@ impl Ids {
 }
 
 /// Whether a value is encoded data, such as a pickle in Base64 or a signed token. Its shape says nothing.
-pub(super) fn is_encoded(value: &Value) -> bool {
-    let text = &value.text;
+pub(super) fn is_encoded(text: &str) -> bool {
     let has_only = |marks: &[u8]| {
         text.bytes().all(|byte| byte.is_ascii_alphanumeric() || marks.contains(&byte))
     };

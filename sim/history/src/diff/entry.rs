@@ -1,0 +1,115 @@
+//! An item with only the part of each value that is compared.
+
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::items::Item;
+use crate::comparison::replace_words;
+use crate::state::Value;
+use crate::text::has_digit;
+
+/// Stands for a value that is not compared.
+pub(crate) const MASK: &str = "*";
+
+/// A longer value is data, rather than the name of a state.
+const WORD_BYTES_MAX: usize = 24;
+
+/// One value. Two cells are equal if their masked parts are.
+#[derive(Clone)]
+pub(crate) struct Cell {
+    pub(crate) masked: String,
+    pub(crate) read: Arc<Value>,
+}
+
+impl PartialEq for Cell {
+    fn eq(&self, other: &Self) -> bool {
+        self.masked == other.masked
+    }
+}
+
+impl Eq for Cell {}
+
+impl PartialOrd for Cell {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for Cell {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.masked.cmp(&other.masked)
+    }
+}
+
+impl Cell {
+    pub(crate) fn number(&self) -> Option<f64> {
+        self.masked.parse().ok()
+    }
+
+    /// Its value, if that could name a state, as `cancelled` and `in_review` do.
+    pub(crate) fn word(&self) -> Option<&str> {
+        let is_plain =
+            self.masked.bytes().all(|byte| byte.is_ascii_alphabetic() || b"_-".contains(&byte));
+        (is_plain && !self.read.is_empty() && self.masked.len() <= WORD_BYTES_MAX)
+            .then_some(&self.masked)
+    }
+}
+
+/// The sorted cells of each field that has any.
+pub(crate) type Fields = BTreeMap<String, Vec<Cell>>;
+
+/// The values of an entry without the words that have a digit. The items that a timer adds have one outline.
+pub(crate) type Outline = Vec<(String, Vec<String>)>;
+
+#[derive(Clone)]
+pub(crate) struct Entry {
+    pub(crate) item: Arc<Item>,
+    pub(crate) fields: Fields,
+}
+
+impl Entry {
+    pub(crate) fn cells(&self, field: &str) -> &[Cell] {
+        self.fields.get(field).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn set(&mut self, field: &str, mut cells: Vec<Cell>) {
+        if cells.is_empty() {
+            self.fields.remove(field);
+        } else {
+            cells.sort();
+            self.fields.insert(field.into(), cells);
+        }
+    }
+
+    pub(super) fn without(&self, fields: &[String]) -> Self {
+        let mut rest = self.clone();
+        rest.fields.retain(|field, _| !fields.contains(field));
+        rest
+    }
+
+    pub(crate) fn outline(&self) -> Outline {
+        let fields = self.fields.iter().map(|(field, cells)| {
+            let mut shapes: Vec<_> =
+                cells.iter().map(|cell| replace_words(&cell.masked, has_digit)).collect();
+            shapes.sort();
+            (field.clone(), shapes)
+        });
+        fields.collect()
+    }
+}
+
+/// Whether two lists have the same entries, in any order.
+pub(super) fn are_equal(own: &[Entry], usual: &[Entry]) -> bool {
+    fn sorted(entries: &[Entry]) -> Vec<&Fields> {
+        let mut all: Vec<_> = entries.iter().map(|entry| &entry.fields).collect();
+        all.sort_unstable();
+        all
+    }
+    own.len() == usual.len() && sorted(own) == sorted(usual)
+}
+
+/// Whether all runs have the same entries.
+pub(super) fn agree(runs: &[Vec<Entry>]) -> bool {
+    runs.iter().skip(1).all(|run| are_equal(run, &runs[0]))
+}

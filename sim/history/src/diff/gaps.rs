@@ -1,0 +1,84 @@
+//! The serial ids in answers, keys and files, where no schema says which fields have them.
+//!
+//! For example, a failed attempt uses up the id 2, so an order has `"id": 3` and the link `/orders/3`. Neither is a
+//! difference. An id that has moved down, or that a client has chosen, is one.
+
+use std::collections::BTreeSet;
+
+use holdover_standin::words;
+
+use crate::comparison::replace_words;
+use crate::history::History;
+use crate::state::{CollectionId, FieldDifference, Source, Value};
+use crate::text::has_digit;
+
+/// PostgreSQL skips up to 32 numbers after a crash.
+const GAP_MAX: f64 = 100.0;
+
+/// The fields of one collection.
+pub(super) struct Fields<'a> {
+    pub(super) id: &'a CollectionId,
+    pub(super) paths: BTreeSet<String>,
+    pub(super) differing: Vec<FieldDifference>,
+}
+
+/// For each collection, the paths whose values differ at most in serial ids, or in the records that have those.
+pub(super) fn with_ids<'a>(all: &'a [Fields<'_>], run: &History) -> Vec<Vec<&'a str>> {
+    let mut moved = BTreeSet::new();
+    for Fields { id, differing, .. } in all {
+        let shifted = differing.iter().filter(|field| has_moved_up(id, field, run));
+        moved.extend(shifted.flat_map(FieldDifference::values).map(|value| value.text.as_str()));
+    }
+    let paths = all.iter().map(|Fields { id, paths, differing }| {
+        let has_only_ids = |path: &&String| {
+            let Some(field) = differing.iter().find(|field| field.path == **path) else {
+                return id.has_id_in(path);
+            };
+            // A further or a missing record shows in the number of ids.
+            let is_of_other_record = id.has_id_in(path)
+                && field.own.len() != field.usual.len()
+                && field.values().all(|value| value.number().is_some());
+            is_of_other_record || has_moved_up(id, field, run) || quotes_ids(id, field, &moved)
+        };
+        paths.iter().filter(has_only_ids).map(String::as_str).collect()
+    });
+    paths.collect()
+}
+
+fn has_moved_up(id: &CollectionId, field: &FieldDifference, run: &History) -> bool {
+    let is_gap = |[own, usual]: &[f64; 2]| (1.0..=GAP_MAX).contains(&(own - usual));
+    id.has_id_in(&field.path)
+        && !is_chosen(field, run)
+        && field.numbers().is_some_and(|pairs| pairs.iter().all(is_gap))
+}
+
+/// Whether a field refers to something by an id that a client has chosen, as with `{"assignee_id": 17}`.
+pub(crate) fn is_chosen(field: &FieldDifference, run: &History) -> bool {
+    let name = field.path.rsplit('.').next().unwrap_or_default();
+    let stem = words::tokens(name).next().filter(|stem| !matches!(*stem, "id" | "pk"));
+    run.requests.iter().any(|request| {
+        let is_sent = |value: &Value| request.tokens.contains(&value.text);
+        stem.is_some_and(|stem| request.tokens.contains(stem))
+            && field.usual.iter().any(is_sent)
+            && !field.own.iter().any(is_sent)
+    })
+}
+
+/// Whether the texts of a field differ only in the ids that have `moved`, and in those of their own records.
+fn quotes_ids(id: &CollectionId, field: &FieldDifference, moved: &BTreeSet<&str>) -> bool {
+    let [own, usual] = [&field.own, &field.usual].map(|side| {
+        let without_ids = |value: &Value| {
+            let is_own = |word: &str| {
+                has_digit(word) && words::contains_whole(id.local(&value.record), word)
+            };
+            replace_words(&value.timeless, |word| moved.contains(word) || is_own(word))
+        };
+        let mut texts: Vec<_> = side.iter().map(without_ids).collect();
+        texts.sort();
+        texts
+    });
+    // A bare number may be an amount, unless it is in an index.
+    let is_index = id.source == Source::Key && field.path == "[]";
+    let is_data = |value: &Value| value.time_s.is_some() || value.number().is_some() && !is_index;
+    own == usual && !field.values().any(is_data)
+}

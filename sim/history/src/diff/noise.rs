@@ -1,0 +1,79 @@
+//! What a comparison overlooks in any value, because it rightly differs after a retry or a rollback.
+
+use std::collections::BTreeSet;
+
+use holdover_standin::words;
+
+use super::items::CollectionKey;
+use crate::comparison::{is_generated, replace_words};
+use crate::history::History;
+use crate::snapshot::outer_field;
+
+/// Within a text, a number with this many digits is taken for a Unix time.
+const TIME_DIGITS_MIN: usize = 10;
+
+const DAY_NS: u64 = 86_400_000_000_000;
+
+/// The sorted numbers of one serial column, in a run and in its reference.
+pub(super) type Serial = [Vec<i64>; 2];
+
+#[derive(Default)]
+pub(super) struct Noise {
+    /// The ids that stand-ins have issued. They are equal without faults, but not after a retry.
+    issued: BTreeSet<u32>,
+    /// The serial columns whose numbers differ. A text may quote those in any form, as in `INV-1003`.
+    shifted: Vec<Serial>,
+    /// The numbers of those that have a gap.
+    beside_gaps: BTreeSet<i64>,
+    /// The whole days that the longest run has lasted.
+    pub(super) days: i64,
+}
+
+impl Noise {
+    pub(super) fn of<'a>(runs: impl IntoIterator<Item = &'a History>) -> Self {
+        let mut noise = Self::default();
+        for run in runs {
+            noise.issued.extend(run.writes.iter().filter_map(|write| write.write.issued));
+            noise.days = noise.days.max((run.end_ns / DAY_NS).cast_signed());
+        }
+        noise
+    }
+
+    /// Another length is normal for a column that `may_grow`, and shifts nothing.
+    pub(super) fn add_serial(&mut self, serial: Serial, may_grow: bool) {
+        let [own, usual] = serial.each_ref().map(BTreeSet::from_iter);
+        let has_gap = !own.is_subset(&usual) && !usual.is_subset(&own);
+        if has_gap {
+            self.beside_gaps.extend(own.union(&usual).copied());
+        }
+        if has_gap || !may_grow && own != usual {
+            self.shifted.push(serial);
+        }
+    }
+
+    pub(super) fn is_serial(&self, numbers: &Serial) -> bool {
+        self.shifted.contains(numbers)
+    }
+
+    /// A key or a file may have nothing but a digest, so it keeps the words that look generated.
+    pub(super) fn mask(&self, collection: &CollectionKey, field: &str, text: &str) -> String {
+        let is_issued =
+            |word: &str| words::numbers(word).any(|number| self.issued.contains(&number));
+        let is_column = match collection {
+            CollectionKey::Records(_) if self.issued.is_empty() => return text.into(),
+            CollectionKey::Records(_) => return replace_words(text, is_issued),
+            CollectionKey::Table(_) => outer_field(field) == field,
+            CollectionKey::StandIn(_) => false,
+        };
+        let is_text = text.parse::<f64>().is_err();
+        replace_words(text, |word| {
+            if word.parse::<f64>().is_err() {
+                return is_generated(word);
+            }
+            let digits = words::tokens(word).next().map_or(0, str::len);
+            is_issued(word)
+                || is_text && (digits >= TIME_DIGITS_MIN || !self.shifted.is_empty())
+                || !is_column && word.parse().is_ok_and(|id| self.beside_gaps.contains(&id))
+        })
+    }
+}
