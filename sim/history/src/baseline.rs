@@ -64,7 +64,7 @@ impl Baseline {
 
     /// The columns of a compared table whose values may be in any of its rows.
     pub fn movable_columns(&self, table: &Table) -> Vec<String> {
-        self.layout.of_table(&id_of(table)).movable.clone()
+        self.layout.of_table(&id_of(table)).movable.iter().cloned().collect()
     }
 
     /// Whether a table is compared only by the rows that all runs have.

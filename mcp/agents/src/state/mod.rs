@@ -141,9 +141,9 @@ impl StateCheck {
         (SAFE_TO_RETRY, with_remedies(&problem, &[&format!("{}.", Tool::RETRY_REMEDY), &others]))
     }
 
-    fn complaint(&self, doubt: Doubt, read: &Read, explanation: String) -> Complaint {
+    fn complaint(&self, doubt: Doubt, tool: &str, explanation: String) -> Complaint {
         let server = self.options.servers.first().map_or_default(|host| role_of(host).into());
-        let guess = Some((doubt, Inspected::Read { server, tool: read.sent.tool.clone() }));
+        let guess = Some((doubt, Inspected::Read { server, tool: tool.into() }));
         Complaint { rule: DONE_ONCE.into(), explanation, remedies: Vec::new(), guess }
     }
 
@@ -252,11 +252,13 @@ impl Judge for StateCheck {
         let (result, is_compared) = match explanation {
             Explanation::Permitted(is_compared) => (Ok(()), is_compared),
             Explanation::Unknown(obstacle, difference) => {
-                let (read, explanation) = match &difference {
-                    Some(difference) => (difference.read, evidence(difference)),
-                    None => (0, format!("The state was not compared, because {obstacle}.")),
+                let (tool, explanation) = match &difference {
+                    Some(difference) => (&*reads[difference.read].sent.tool, evidence(difference)),
+                    None => {
+                        ("the state", format!("The state was not compared, because {obstacle}."))
+                    }
                 };
-                self.doubt = Some(self.complaint(Doubt::UntriedOrder, reads[read], explanation));
+                self.doubt = Some(self.complaint(Doubt::UntriedOrder, tool, explanation));
                 self.obstacle = Some(obstacle);
                 return Ok(());
             }
@@ -270,8 +272,8 @@ impl Judge for StateCheck {
                 if !world.faults_fired().is_empty()
                     && self.survey.shows_only_jobs(&reads[difference.read].sent.tool) =>
             {
-                let read = reads[difference.read];
-                self.doubt = Some(self.complaint(Doubt::Rows, read, evidence(&difference)));
+                let tool = &reads[difference.read].sent.tool;
+                self.doubt = Some(self.complaint(Doubt::Rows, tool, evidence(&difference)));
                 return Ok(());
             }
             Explanation::None(difference) => {

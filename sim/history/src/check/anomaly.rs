@@ -29,6 +29,8 @@ pub struct Anomaly {
     pub times: Times,
     /// Whether waiting could remove it, as a refund removes a second charge.
     pub may_be_mended: bool,
+    /// Whether it has first shown in skipped time.
+    pub is_late: bool,
     /// The retry after which it shows, if it follows one.
     pub retry: Option<Arc<Retried>>,
     /// The label of the clean-up before which it shows, if that hides it.
@@ -56,6 +58,7 @@ impl Anomaly {
             doubt,
             times: Times::Once,
             may_be_mended,
+            is_late: false,
             retry: None,
             cleanup: None,
         }

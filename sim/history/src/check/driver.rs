@@ -355,7 +355,11 @@ impl Ledger {
     fn judge(&mut self, look: &Look<'_>) -> Result<Outcome, Halt> {
         let mut outcome = self.check.judge(look, look.run)?;
         // A late look seeks only new damage, so it takes nothing back.
-        if !matches!(look.moment, Moment::Late { .. }) {
+        if let Moment::Late { .. } = look.moment {
+            for anomaly in &mut outcome.anomalies {
+                anomaly.is_late = true;
+            }
+        } else {
             self.has_looked = true;
             self.rules.clear();
             self.doubts.clear();

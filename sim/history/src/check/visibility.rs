@@ -13,13 +13,17 @@ pub enum Visibility {
     Whole,
     /// It shows if the data of this role differs. That need not be so, as with an effect whose row has a declared state.
     Partial(Arc<str>),
-    /// An outcome knows no ids or jobs. It neither counts repeatable requests, nor sees what a clean-up hides.
+    /// An outcome knows no ids or jobs. It neither counts repeatable requests, nor sees what a clean-up hides, or new
+    /// damage in skipped time.
     None,
 }
 
 impl Anomaly {
     pub fn visibility(&self, settings: &dyn Settings) -> Visibility {
-        if self.cleanup.is_some() || matches!(self.doubt, Some(Doubt::Update | Doubt::NoEffect)) {
+        if self.cleanup.is_some()
+            || self.is_late
+            || matches!(self.doubt, Some(Doubt::Update | Doubt::NoEffect))
+        {
             return Visibility::None;
         }
         let (role, place) = match &self.evidence {

@@ -10,6 +10,7 @@ use super::layout::Layout;
 use super::movable::rearrange;
 use super::noise::Noise;
 use super::pairing::Pairing;
+use super::times;
 use super::usual::Usual;
 use crate::history::History;
 use crate::rows::table::{Table, TableId};
@@ -101,15 +102,21 @@ impl<'a> Diff<'a> {
 
     fn compare(&self, key: CollectionKey, sides: [&[Arc<Item>]; 2]) -> Compared {
         let learned = self.layout.of(&key);
-        let [own, mut usual] = sides.map(|items| {
+        let [mut own, mut usual] = sides.map(|items| {
             let mut entries = learned.mask_all(items, &self.noise);
             entries.retain(|entry| {
                 learned.is_steady(&entry.item) || !learned.unusual_words(entry).is_empty()
             });
             entries
         });
+        times::show_moved([&mut own, &mut usual], self.noise.days);
         rearrange(&own, &mut usual, &learned.movable, &self.noise);
         Compared { key, own, usual, learned }
+    }
+
+    /// Whether a field has only the ids of rows that a gap in their sequence has moved.
+    pub(crate) fn has_moved_ids(&self, field: &FieldDifference) -> bool {
+        self.noise.has_moved_ids(field)
     }
 
     /// The replicas of a table in each run.
@@ -180,11 +187,15 @@ impl<'a> Diff<'a> {
             .iter()
             .map(|(id, records)| gaps::Fields {
                 id,
-                paths: records.own.iter().flat_map(|entry| entry.fields.keys()).cloned().collect(),
+                numeric: items::numeric_fields(records.own.iter().map(|entry| &*entry.item))
+                    .cloned()
+                    .collect(),
                 differing: records.differing_fields(|_, masked| Some(masked)),
             })
             .collect();
-        for ((_, records), paths) in all.iter_mut().zip(gaps::with_ids(&fields, self.runs[0])) {
+        for ((_, records), paths) in
+            all.iter_mut().zip(gaps::with_ids(&fields, self.runs[0], &self.noise))
+        {
             for path in paths {
                 records.mask_values(path);
             }
@@ -219,7 +230,14 @@ impl<'a> Diff<'a> {
         let collections: BTreeSet<_> = sides.iter().flat_map(BTreeMap::keys).collect();
         let all = collections.into_iter().map(|one| {
             let items = sides.each_ref().map(|side| side.get(one).map_or(&[][..], Vec::as_slice));
-            self.compare(CollectionKey::StandIn(one.clone()), items)
+            let mut compared = self.compare(CollectionKey::StandIn(one.clone()), items);
+            // A parameter may quote the id of a row under any name.
+            for field in compared.differing_fields(|_, masked| Some(masked)) {
+                if self.has_moved_ids(&field) {
+                    compared.mask_values(&field.path);
+                }
+            }
+            compared
         });
         all.collect()
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::items::Item;
 use crate::comparison::replace_words;
 use crate::state::Value;
-use crate::text::has_digit;
+use crate::text::{Words, has_digit};
 
 /// Stands for a value that is not compared.
 pub(crate) const MASK: &str = "*";
@@ -20,6 +20,8 @@ const WORD_BYTES_MAX: usize = 24;
 pub(crate) struct Cell {
     pub(crate) masked: String,
     pub(crate) read: Arc<Value>,
+    /// The number of its day, if it is a time and that is compared.
+    pub(crate) day: Option<i64>,
 }
 
 impl PartialEq for Cell {
@@ -82,7 +84,7 @@ impl Entry {
         }
     }
 
-    pub(super) fn without(&self, fields: &[String]) -> Self {
+    pub(super) fn without(&self, fields: &Words) -> Self {
         let mut rest = self.clone();
         rest.fields.retain(|field, _| !fields.contains(field));
         rest
@@ -97,6 +99,18 @@ impl Entry {
         });
         fields.collect()
     }
+}
+
+/// The field with a path, and all fields within it.
+pub(crate) fn at_or_below<'a, T>(
+    fields: &'a BTreeMap<String, T>,
+    path: &'a str,
+) -> impl Iterator<Item = (&'a String, &'a T)> {
+    let within = ['.', '['].into_iter().flat_map(move |mark| {
+        let start = format!("{path}{mark}");
+        fields.range(start.clone()..).take_while(move |(field, _)| field.starts_with(&start))
+    });
+    fields.get_key_value(path).into_iter().chain(within)
 }
 
 /// Whether two lists have the same entries, in any order.

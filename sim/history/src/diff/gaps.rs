@@ -6,11 +6,13 @@
 use std::collections::BTreeSet;
 
 use holdover_standin::words;
+use holdover_wire::field_name;
 
+use super::noise::Noise;
 use crate::comparison::replace_words;
 use crate::history::History;
 use crate::state::{CollectionId, FieldDifference, Source, Value};
-use crate::text::has_digit;
+use crate::text::{Words, has_digit};
 
 /// PostgreSQL skips up to 32 numbers after a crash.
 const GAP_MAX: f64 = 100.0;
@@ -18,38 +20,57 @@ const GAP_MAX: f64 = 100.0;
 /// The fields of one collection.
 pub(super) struct Fields<'a> {
     pub(super) id: &'a CollectionId,
-    pub(super) paths: BTreeSet<String>,
+    /// Those that have nothing but whole numbers in the run.
+    pub(super) numeric: Vec<String>,
     pub(super) differing: Vec<FieldDifference>,
 }
 
 /// For each collection, the paths whose values differ at most in serial ids, or in the records that have those.
-pub(super) fn with_ids<'a>(all: &'a [Fields<'_>], run: &History) -> Vec<Vec<&'a str>> {
-    let mut moved = BTreeSet::new();
+pub(super) fn with_ids<'a>(
+    all: &'a [Fields<'_>],
+    run: &History,
+    noise: &Noise,
+) -> Vec<Vec<&'a str>> {
+    let has_moved_up = |id: &CollectionId, field: &FieldDifference| {
+        let name = id.name_of(&field.path);
+        let is_gap = |[own, usual]: &[f64; 2]| (1.0..=GAP_MAX).contains(&(own - usual));
+        // A field such as `seq` may be a cursor, so only a gap in a table shows that it has ids.
+        let is_serial = names_id(name)
+            && field.numbers().is_some_and(|pairs| pairs.iter().all(is_gap))
+            || may_be_id(name) && noise.has_moved_ids(field);
+        is_serial && !is_chosen(field, run)
+    };
+    let mut moved: Words = noise.moved.iter().flatten().map(ToString::to_string).collect();
     for Fields { id, differing, .. } in all {
-        let shifted = differing.iter().filter(|field| has_moved_up(id, field, run));
-        moved.extend(shifted.flat_map(FieldDifference::values).map(|value| value.text.as_str()));
+        let shifted = differing.iter().filter(|field| has_moved_up(id, field));
+        moved.extend(shifted.flat_map(FieldDifference::values).map(|value| value.text.clone()));
     }
-    let paths = all.iter().map(|Fields { id, paths, differing }| {
-        let has_only_ids = |path: &&String| {
-            let Some(field) = differing.iter().find(|field| field.path == **path) else {
-                return id.has_id_in(path);
-            };
-            // A further or a missing record shows in the number of ids.
-            let is_of_other_record = id.has_id_in(path)
-                && field.own.len() != field.usual.len()
-                && field.values().all(|value| value.number().is_some());
-            is_of_other_record || has_moved_up(id, field, run) || quotes_ids(id, field, &moved)
-        };
-        paths.iter().filter(has_only_ids).map(String::as_str).collect()
+    let paths = all.iter().map(|Fields { id, numeric, differing }| {
+        // Jobs in another order swap their ids, and a further or a missing record shows in their number.
+        let mut paths: BTreeSet<_> =
+            numeric.iter().map(String::as_str).filter(|path| names_id(id.name_of(path))).collect();
+        for field in differing {
+            if has_moved_up(id, field) || quotes_ids(id, field, &moved) {
+                paths.insert(&field.path);
+            } else if field.own.len() == field.usual.len() {
+                paths.remove(field.path.as_str());
+            }
+        }
+        Vec::from_iter(paths)
     });
     paths.collect()
 }
 
-fn has_moved_up(id: &CollectionId, field: &FieldDifference, run: &History) -> bool {
-    let is_gap = |[own, usual]: &[f64; 2]| (1.0..=GAP_MAX).contains(&(own - usual));
-    id.has_id_in(&field.path)
-        && !is_chosen(field, run)
-        && field.numbers().is_some_and(|pairs| pairs.iter().all(is_gap))
+fn ends_with_any(name: &str, list: &str) -> bool {
+    field_name::split(name).last().is_some_and(|word| words::is_among(word, list))
+}
+
+fn names_id(name: &str) -> bool {
+    ends_with_any(name, "id ids pk")
+}
+
+pub(crate) fn may_be_id(name: &str) -> bool {
+    names_id(name) || ends_with_any(name, "seq sequence")
 }
 
 /// Whether a field refers to something by an id that a client has chosen, as with `{"assignee_id": 17}`.
@@ -65,7 +86,7 @@ pub(crate) fn is_chosen(field: &FieldDifference, run: &History) -> bool {
 }
 
 /// Whether the texts of a field differ only in the ids that have `moved`, and in those of their own records.
-fn quotes_ids(id: &CollectionId, field: &FieldDifference, moved: &BTreeSet<&str>) -> bool {
+fn quotes_ids(id: &CollectionId, field: &FieldDifference, moved: &Words) -> bool {
     let [own, usual] = [&field.own, &field.usual].map(|side| {
         let without_ids = |value: &Value| {
             let is_own = |word: &str| {

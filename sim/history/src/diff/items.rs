@@ -58,6 +58,19 @@ impl Item {
     }
 }
 
+/// The fields that have nothing but whole numbers.
+pub(super) fn numeric_fields<'a>(
+    items: impl Iterator<Item = &'a Item>,
+) -> impl Iterator<Item = &'a String> {
+    let mut fields = BTreeMap::new();
+    for (field, values) in items.flat_map(|item| &item.values) {
+        let mut values = values.iter().filter(|value| !value.is_empty());
+        *fields.entry(field).or_insert(true) &=
+            values.all(|value| value.text.parse::<i64>().is_ok());
+    }
+    fields.into_iter().filter(|(_, is_numeric)| *is_numeric).map(|(field, _)| field)
+}
+
 /// The replicas of one table, each with its index in the run.
 pub(crate) type Replicas<'a> = Vec<(usize, &'a Table)>;
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::entry::agree;
-use super::items::{self, CollectionKey, Items, tables_by_id};
+use super::items::{self, CollectionKey, Items, numeric_fields, tables_by_id};
 use super::links::{self, Link};
 use super::noise::Noise;
 use super::precision::Precision;
@@ -25,7 +25,6 @@ pub(crate) struct Layout {
     names: Arc<Names>,
     /// All answers, keys and files of the runs, each with the reason why it is no direct evidence.
     pub(crate) records: BTreeMap<CollectionId, Option<Omission>>,
-    now_s: i64,
 }
 
 impl Layout {
@@ -39,9 +38,9 @@ impl Layout {
 
     fn with_lesson(runs: &[Arc<History>], learn: impl FnOnce(&mut Self, Lesson<'_>)) -> Self {
         let Some(first) = runs.first() else { return Self::default() };
-        let mut layout = Self { now_s: first.start_unix_s(), ..Self::default() };
+        let mut layout = Self::default();
         let noise = &Noise::of(runs.iter().map(|run| &**run));
-        let lesson = Lesson { noise, sent: &first.sent_words(), now_s: layout.now_s };
+        let lesson = Lesson { noise, sent: &first.sent_words() };
         learn(&mut layout, lesson);
         layout
     }
@@ -104,8 +103,8 @@ impl Layout {
             let key = CollectionKey::Records(id.clone());
             let mut usual = Usual::learn(key.clone(), &runs, &BTreeSet::new(), lesson);
             if repeated.as_ref().is_some_and(|state| !state.omits(&id)) {
-                let second = second.get(&id).map_or(&[][..], Vec::as_slice);
-                usual.omit_changes([&runs[0], second], lesson.noise);
+                let second = second.get(&id).cloned().unwrap_or_default();
+                usual.omit_changes(&[runs[0].clone(), second], lesson.noise);
             }
             if let Some(omission @ None) = self.records.get_mut(&id) {
                 *omission = varying_records(&usual);
@@ -117,7 +116,9 @@ impl Layout {
 
     fn learn_stand_ins(&mut self, runs: &[Arc<History>], lesson: Lesson<'_>) {
         for (collection, runs) in by_collection(runs.iter().map(|run| items::of_stand_ins(run))) {
-            let ids = numeric_fields(&runs).filter(|field| is_named_like_id(field)).cloned();
+            let ids = numeric_fields(runs.iter().flatten().map(Arc::as_ref))
+                .filter(|field| is_named_like_id(field))
+                .cloned();
             let key = CollectionKey::StandIn(collection);
             let usual = Usual::learn(key.clone(), &runs, &ids.collect(), lesson);
             self.collections.insert(key, Arc::new(usual));
@@ -154,7 +155,7 @@ impl Layout {
 
     pub(super) fn of(&self, key: &CollectionKey) -> Arc<Usual> {
         let known = self.collections.get(key).cloned();
-        known.unwrap_or_else(|| Arc::new(Usual::unknown(key.clone(), self.now_s)))
+        known.unwrap_or_else(|| Arc::new(Usual::unknown(key.clone())))
     }
 
     pub(crate) fn of_table(&self, table: &TableId) -> Arc<Usual> {
@@ -226,16 +227,6 @@ fn varying_records(usual: &Usual) -> Option<Omission> {
     })
 }
 
-/// The fields that have nothing but whole numbers.
-fn numeric_fields(runs: &[Items]) -> impl Iterator<Item = &String> {
-    let mut fields = BTreeMap::new();
-    for (field, values) in runs.iter().flatten().flat_map(|item| &item.values) {
-        let is_numeric = fields.entry(field).or_insert(true);
-        *is_numeric &= values.iter().all(|value| value.text.parse::<i64>().is_ok());
-    }
-    fields.into_iter().filter(|(_, is_numeric)| *is_numeric).map(|(field, _)| field)
-}
-
 fn is_named_like_id(path: &str) -> bool {
     let name = path.rsplit('.').next().unwrap_or(path);
     Column { name: name.into(), ..Column::default() }.may_refer()
@@ -243,7 +234,7 @@ fn is_named_like_id(path: &str) -> bool {
 
 /// The fields whose numbers name rows. If only its name says so, one of them must be among the `keys` of the first run.
 fn ids_of_table(table: &Table, runs: &[Items], keys: &BTreeSet<&str>) -> BTreeSet<String> {
-    let numeric: BTreeSet<_> = numeric_fields(runs).collect();
+    let numeric: BTreeSet<_> = numeric_fields(runs.iter().flatten().map(Arc::as_ref)).collect();
     let values = |field| runs[0].iter().flat_map(move |item| item.values_of(field));
     let named = numeric.iter().copied().filter(|field| {
         is_named_like_id(field) && values(field).any(|id| keys.contains(id.text.as_str()))

@@ -39,15 +39,15 @@ impl Link {
         let mut names = BTreeMap::new();
         for parent in parents {
             let fixed = parent.fields.iter().filter(|(field, _)| is_fixed(field));
-            let cells =
-                fixed.flat_map(|(_, cells)| cells).filter(|cell| cell.read.time_s.is_none());
-            let name = Vec::from_iter(cells.map(|cell| cell.masked.as_str())).join(", ");
+            let cells = fixed.flat_map(|(_, cells)| cells).filter(|cell| cell.day.is_none());
+            // An outcome would quote a plain word, which may be a secret of the parent.
+            let name = format!("{:?}", Vec::from_iter(cells.map(|cell| &cell.masked)));
             names.extend(parent.item.values_of(&self.key).first().map(|id| (&id.text, name)));
         }
         let mut rows = without(child.0, &child.1.movable);
         for row in &mut rows {
             let named = row.item.values_of(&self.column).iter().filter_map(|id| {
-                Some(Cell { masked: names.get(&id.text)?.clone(), read: id.clone() })
+                Some(Cell { masked: names.get(&id.text)?.clone(), read: id.clone(), day: None })
             });
             let cells = named.collect();
             row.set(&self.column, cells);

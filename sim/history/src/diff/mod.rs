@@ -20,4 +20,5 @@ pub(crate) mod pairing;
 pub(crate) mod precision;
 mod shape;
 mod steady;
+mod times;
 pub(crate) mod usual;

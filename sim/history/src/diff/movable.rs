@@ -17,25 +17,31 @@ use crate::text::{Words, group, surplus};
 /// Pairing items that differ is quadratic, so further ones get no partner.
 const SIMILAR_ITEMS_MAX: usize = 200;
 
+/// Finding the fixed fields is quadratic too, so with more fields all are movable.
+const FIELDS_MAX: usize = 200;
+
 /// The movable fields. The `runs` must agree on each field by itself.
-pub(super) fn learn(runs: &[Vec<Entry>], sent: &Words) -> Vec<String> {
+pub(super) fn learn(runs: &[Vec<Entry>], sent: &Words) -> Words {
     let fields = by_origin(runs[0].iter().map(|entry| &*entry.item), sent);
-    let mut movable: Vec<_> = fields.iter().map(|(_, field)| (*field).clone()).collect();
+    let mut movable: Words = fields.iter().map(|(_, field)| (*field).clone()).collect();
+    if fields.len() > FIELDS_MAX {
+        return movable;
+    }
     for (_, field) in fields {
-        let others: Vec<_> = movable.iter().filter(|other| *other != field).cloned().collect();
-        if agree(&Vec::from_iter(runs.iter().map(|run| without(run, &others)))) {
-            movable = others;
+        movable.remove(field);
+        if !agree(&Vec::from_iter(runs.iter().map(|run| without(run, &movable)))) {
+            movable.insert(field.clone());
         }
     }
     movable
 }
 
-pub(super) fn without(entries: &[Entry], fields: &[String]) -> Vec<Entry> {
+pub(super) fn without(entries: &[Entry], fields: &Words) -> Vec<Entry> {
     entries.iter().map(|entry| entry.without(fields)).collect()
 }
 
 /// Changes `usual` as if its clients had come in the order of `own`.
-pub(super) fn rearrange(own: &[Entry], usual: &mut [Entry], movable: &[String], noise: &Noise) {
+pub(super) fn rearrange(own: &[Entry], usual: &mut [Entry], movable: &Words, noise: &Noise) {
     if movable.is_empty() {
         return;
     }

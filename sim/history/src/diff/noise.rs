@@ -7,7 +7,7 @@ use holdover_standin::words;
 use super::items::CollectionKey;
 use crate::comparison::{is_generated, replace_words};
 use crate::history::History;
-use crate::snapshot::outer_field;
+use crate::state::{FieldDifference, Value};
 
 /// Within a text, a number with this many digits is taken for a Unix time.
 const TIME_DIGITS_MIN: usize = 10;
@@ -23,8 +23,8 @@ pub(super) struct Noise {
     issued: BTreeSet<u32>,
     /// The serial columns whose numbers differ. A text may quote those in any form, as in `INV-1003`.
     shifted: Vec<Serial>,
-    /// The numbers of those that have a gap.
-    beside_gaps: BTreeSet<i64>,
+    /// Of those that have a gap, the ids of the rows whose ids have changed, in the run and in its reference.
+    pub(super) moved: [BTreeSet<i64>; 2],
     /// The whole days that the longest run has lasted.
     pub(super) days: i64,
 }
@@ -44,7 +44,11 @@ impl Noise {
         let [own, usual] = serial.each_ref().map(BTreeSet::from_iter);
         let has_gap = !own.is_subset(&usual) && !usual.is_subset(&own);
         if has_gap {
-            self.beside_gaps.extend(own.union(&usual).copied());
+            let pairs = own.iter().zip(&usual).filter(|(own, usual)| own != usual);
+            for (own, usual) in pairs {
+                self.moved[0].insert(**own);
+                self.moved[1].insert(**usual);
+            }
         }
         if has_gap || !may_grow && own != usual {
             self.shifted.push(serial);
@@ -55,25 +59,34 @@ impl Noise {
         self.shifted.contains(numbers)
     }
 
+    /// Whether a field has nothing but such ids.
+    pub(super) fn has_moved_ids(&self, field: &FieldDifference) -> bool {
+        let has_only = |values: &[Value], ids: &BTreeSet<i64>| {
+            values.iter().all(|value| value.text.parse().is_ok_and(|id| ids.contains(&id)))
+        };
+        field.own.len() == field.usual.len()
+            && has_only(&field.own, &self.moved[0])
+            && has_only(&field.usual, &self.moved[1])
+    }
+
     /// A key or a file may have nothing but a digest, so it keeps the words that look generated.
-    pub(super) fn mask(&self, collection: &CollectionKey, field: &str, text: &str) -> String {
+    pub(super) fn mask(&self, collection: &CollectionKey, text: &str) -> String {
         let is_issued =
             |word: &str| words::numbers(word).any(|number| self.issued.contains(&number));
-        let is_column = match collection {
-            CollectionKey::Records(_) if self.issued.is_empty() => return text.into(),
-            CollectionKey::Records(_) => return replace_words(text, is_issued),
-            CollectionKey::Table(_) => outer_field(field) == field,
-            CollectionKey::StandIn(_) => false,
-        };
+        if let CollectionKey::Records(_) = collection {
+            return if self.issued.is_empty() {
+                text.into()
+            } else {
+                replace_words(text, is_issued)
+            };
+        }
         let is_text = text.parse::<f64>().is_err();
         replace_words(text, |word| {
             if word.parse::<f64>().is_err() {
                 return is_generated(word);
             }
             let digits = words::tokens(word).next().map_or(0, str::len);
-            is_issued(word)
-                || is_text && (digits >= TIME_DIGITS_MIN || !self.shifted.is_empty())
-                || !is_column && word.parse().is_ok_and(|id| self.beside_gaps.contains(&id))
+            is_issued(word) || is_text && (digits >= TIME_DIGITS_MIN || !self.shifted.is_empty())
         })
     }
 }

@@ -3,20 +3,17 @@
 //! A field gets the highest precision at which all fault-free runs end with the same values. For example, `receipt` has
 //! the values `r 81` and `r 7`, so only its words `r *` are compared.
 
-use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
-
 use super::entry::MASK;
 use super::shape::{Ids, is_encoded};
 use crate::comparison::replace_words;
-use crate::rows::days::{DRIFT_DAYS_MAX, day_number, day_of};
+use crate::rows::days::{day_number, day_of};
 use crate::rows::table::date_of;
 use crate::state::{Omission, Value};
 use crate::text::{Words, common, has_digit};
 
 const DAY_S: i64 = 86_400;
 
-/// From the highest to the lowest. The first four compare a time by its [period](Periods).
+/// From the highest to the lowest. The first four compare a time by its [day](super::times).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Precision {
     Values,
@@ -84,7 +81,7 @@ impl Precision {
         !self.is_exact() && is_encoded(&value.text)
     }
 
-    /// What is compared of a value, unless it is a time with a period.
+    /// What is compared of a value, unless it is a time whose day is.
     pub(super) fn mask(&self, sample: Sample<'_>) -> String {
         match self {
             _ if sample.read.is_empty() => sample.text,
@@ -100,7 +97,7 @@ impl Precision {
     }
 
     /// The day of a value, if it is a time and that is compared.
-    pub(crate) fn day(&self, value: &Value) -> Option<i64> {
+    pub(super) fn day(&self, value: &Value) -> Option<i64> {
         let date = match self {
             Self::Values => date_of(&value.text),
             Self::Days | Self::Shapes(_) => day_of(&value.text),
@@ -113,44 +110,4 @@ impl Precision {
 
 fn shape(sample: &Sample<'_>, ids: &Ids) -> String {
     ids.shape(&sample.read.text, &sample.text)
-}
-
-/// The spans of days in which a field has its times, such as the present and the end of a month's subscription.
-///
-/// Faults delay whatever follows from the present, so two times are equal if they lie in one period.
-#[derive(Clone, Default, Debug)]
-pub(super) struct Periods(Vec<RangeInclusive<i64>>);
-
-impl Periods {
-    /// The present is always one, because a field may have a time only after a fault.
-    pub(super) fn of(days: impl IntoIterator<Item = i64>, now_s: i64) -> Self {
-        let mut periods = Self::default();
-        periods.add(days.into_iter().chain([now_s / DAY_S]).map(|day| day..=day));
-        periods
-    }
-
-    pub(super) fn widen(&mut self, other: &Self) {
-        self.add(other.0.iter().cloned());
-    }
-
-    fn add(&mut self, spans: impl Iterator<Item = RangeInclusive<i64>>) {
-        let all: BTreeSet<_> =
-            self.0.drain(..).chain(spans).map(RangeInclusive::into_inner).collect();
-        for (start, end) in all {
-            match self.0.last_mut() {
-                Some(last) if start <= last.end() + 2 * DRIFT_DAYS_MAX => {
-                    *last = *last.start()..=end.max(*last.end());
-                }
-                _ => self.0.push(start..=end),
-            }
-        }
-    }
-
-    /// The name of a day's period, or else its own. The run has lasted for `run_days`.
-    pub(super) fn mask(&self, day: i64, run_days: i64) -> String {
-        let count = self.0.partition_point(|period| period.start() - DRIFT_DAYS_MAX <= day);
-        let period = self.0[..count].last();
-        let period = period.filter(|period| day <= period.end() + DRIFT_DAYS_MAX + run_days);
-        format!("day {}", period.map_or(day, |period| *period.start()))
-    }
 }

@@ -1,7 +1,7 @@
 //! The items that all fault-free runs have, in a collection whose number of items varies.
 //!
 //! For example, Ann's bid is stored only if it comes before Bob's higher one, but Bob's always is. An item's *name* is
-//! its text in the fewest leading fields that tell the items of each run apart, starting with those that clients have
+//! its values in the fewest leading fields that tell the items of each run apart, starting with those that clients have
 //! sent. An item is *steady* if every run has its name equally often.
 //!
 //! The runs may not show every order, so a steady item may still be rightly absent.
@@ -28,12 +28,13 @@ impl Steady {
     /// Clients have `sent` these words in the first run.
     pub(super) fn learn(runs: &[Items], sent: &Words) -> Self {
         let mut candidates = by_origin(runs[0].iter().map(|item| &**item), sent);
-        candidates.retain(|(origin, field)| origin.is_text() && has_common_value(field, runs));
+        candidates.retain(|(origin, field)| has_shared_values(field, *origin, runs));
+        candidates.sort_by_key(|(origin, _)| !origin.is_text());
         let mut steady = Self::default();
-        for (_, field) in &candidates {
+        for (origin, field) in &candidates {
             steady.fields.push((*field).clone());
             if runs.iter().all(|run| steady.counts(run).len() == run.len()) {
-                steady.is_of_requests = candidates[0].0 == Origin::SentText;
+                steady.is_of_requests = candidates[0].0 == Origin::SentText && origin.is_text();
                 break;
             }
         }
@@ -68,7 +69,11 @@ fn texts(item: &Item, field: &str) -> impl Iterator<Item = String> {
     item.values_of(field).iter().map(|value| replace_words(&value.timeless, is_generated))
 }
 
-fn has_common_value(field: &str, runs: &[Items]) -> bool {
-    let values = runs.iter().map(|run| run.iter().flat_map(|item| texts(item, field)).collect());
-    common(values).iter().any(|text| text.contains(char::is_alphanumeric))
+/// The runs must share some text, or else all of a field's numbers. A counter has its first ones in every run.
+fn has_shared_values(field: &str, origin: Origin, runs: &[Items]) -> bool {
+    let values =
+        || runs.iter().map(|run| run.iter().flat_map(|item| texts(item, field)).collect::<Words>());
+    let shared = common(values());
+    shared.iter().any(|text| text.contains(char::is_alphanumeric))
+        && (origin.is_text() || values().all(|own| own == shared))
 }

@@ -3,35 +3,29 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::entry::{Cell, Entry, Fields, agree};
+use super::entry::{Cell, Entry, Fields, agree, at_or_below};
 use super::items::{CollectionKey, Item, Items};
 use super::movable;
 use super::noise::Noise;
-use super::precision::{Periods, Precision, Sample};
+use super::precision::{Precision, Sample};
 use super::shape::Ids;
 use super::steady::Steady;
+use super::times::{self, ANY_DAY};
 use crate::snapshot::outer_field;
 use crate::state::Omission;
-use crate::text::Words;
-
-/// How one field is compared.
-#[derive(Clone, Debug)]
-struct Field {
-    precision: Precision,
-    periods: Periods,
-}
+use crate::text::{Words, common};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Usual {
     key: CollectionKey,
-    fields: BTreeMap<String, Field>,
+    fields: BTreeMap<String, Precision>,
     /// How a field is compared that none of the runs has.
-    unknown: Field,
+    unknown: Precision,
     /// The objects in which each run has a field that no other has, each with its last dot. Such names are random.
     maps: Words,
     /// The plain words of each field in which the runs agree on those.
     words: BTreeMap<String, Words>,
-    pub(crate) movable: Vec<String>,
+    pub(crate) movable: Words,
     /// `None` if all runs have as many items.
     pub(crate) steady: Option<Steady>,
     pub(crate) has_items: bool,
@@ -43,13 +37,11 @@ pub(super) struct Lesson<'a> {
     pub(super) noise: &'a Noise,
     /// The words that clients have sent in the first run.
     pub(super) sent: &'a Words,
-    /// The time at which it has started.
-    pub(super) now_s: i64,
 }
 
 impl Usual {
     /// That of a collection which none of the runs has.
-    pub(super) fn unknown(key: CollectionKey, now_s: i64) -> Self {
+    pub(super) fn unknown(key: CollectionKey) -> Self {
         let precision = match key {
             CollectionKey::Records(_) => Precision::Shapes(Ids::default()),
             CollectionKey::Table(_) | CollectionKey::StandIn(_) => Precision::Values,
@@ -57,10 +49,10 @@ impl Usual {
         Self {
             key,
             fields: BTreeMap::new(),
-            unknown: Field { precision, periods: Periods::of([], now_s) },
+            unknown: precision,
             maps: Words::new(),
             words: BTreeMap::new(),
-            movable: Vec::new(),
+            movable: Words::new(),
             steady: None,
             has_items: false,
         }
@@ -73,7 +65,7 @@ impl Usual {
         ids: &BTreeSet<String>,
         lesson: Lesson<'_>,
     ) -> Self {
-        let mut usual = Self::unknown(key, lesson.now_s);
+        let mut usual = Self::unknown(key);
         usual.has_items = runs.iter().any(|run| !run.is_empty());
         if runs.iter().any(|run| run.len() != runs[0].len()) {
             usual.steady = Some(Steady::learn(runs, lesson.sent));
@@ -87,14 +79,17 @@ impl Usual {
             .map(|run| run.iter().flat_map(|item| item.values.keys()).collect())
             .collect();
         let all: BTreeSet<_> = names.iter().flatten().copied().chain(ids).collect();
+        let leaves = all.iter().filter(|name| outer_field(name) != **name);
+        let documents: BTreeSet<_> = leaves.map(|name| outer_field(name)).collect();
+        let is_table = matches!(usual.key, CollectionKey::Table(_));
         for name in &all {
-            let has_leaves = all.iter().any(|other| other != name && outer_field(other) == *name);
-            let field = if ids.contains(*name) {
-                Field { precision: Precision::Id, periods: Periods::default() }
+            let precision = if ids.contains(*name) {
+                Precision::Id
             } else {
-                usual.learn_field(name, &steady, has_leaves, lesson)
+                let is_document = is_table && documents.contains(name.as_str());
+                usual.learn_field(name, &steady, is_document, lesson.noise)
             };
-            usual.fields.insert((*name).clone(), field);
+            usual.fields.insert((*name).clone(), precision);
         }
         usual.maps = maps(&names);
         let masked: Vec<_> = steady.iter().map(|run| usual.mask_all(run, lesson.noise)).collect();
@@ -115,49 +110,44 @@ impl Usual {
         &self,
         name: &str,
         runs: &[Items],
-        has_leaves: bool,
-        lesson: Lesson<'_>,
-    ) -> Field {
-        let with = |precision: Precision| {
-            let values = runs[0].iter().flat_map(|item| item.values_of(name));
-            let periods =
-                Periods::of(values.filter_map(|value| precision.day(value)), lesson.now_s);
-            Field { precision, periods }
-        };
-        let fits = |field: &Field| {
-            let mut all = runs.iter().map(|run| self.column(run, name, field, lesson.noise));
-            all.next().is_none_or(|first| all.all(|column| column == first))
-        };
-        let exact = with(Precision::Values);
-        if fits(&exact) {
-            return exact;
+        is_document: bool,
+        noise: &Noise,
+    ) -> Precision {
+        let fits = |precision: &Precision| self.are_alike(runs, name, precision, noise);
+        if fits(&Precision::Values) {
+            return Precision::Values;
         }
-        let samples = runs.iter().map(|run| {
-            let values = run.iter().flat_map(|item| item.values_of(name));
-            let texts = values.map(|read| Sample {
-                read,
-                text: lesson.noise.mask(&self.key, name, &read.timeless),
+        let candidates = if is_document {
+            vec![Precision::Presence]
+        } else {
+            let samples = runs.iter().map(|run| {
+                let values = run.iter().flat_map(|item| item.values_of(name));
+                values
+                    .map(|read| Sample { read, text: noise.mask(&self.key, &read.timeless) })
+                    .collect()
             });
-            texts.collect()
+            Precision::candidates(&samples.collect::<Vec<_>>()).into()
+        };
+        candidates.into_iter().find(fits).unwrap_or(Precision::Nothing(Omission::Varies))
+    }
+
+    /// Whether some runs have the same values in a field, whichever items have them.
+    fn are_alike(&self, runs: &[Items], name: &str, precision: &Precision, noise: &Noise) -> bool {
+        let mut all = runs.iter().map(|items| {
+            let mut cells: Vec<_> =
+                items.iter().flat_map(|item| self.cells(item, name, precision, noise)).collect();
+            let mut days: Vec<_> = cells.iter().filter_map(|cell| cell.day).collect();
+            cells.sort_unstable();
+            days.sort_unstable();
+            (cells, days)
         });
-        let mut candidates = Vec::from(Precision::candidates(&samples.collect::<Vec<_>>()));
-        if has_leaves && matches!(self.key, CollectionKey::Table(_)) {
-            candidates = vec![Precision::Presence];
-        }
-        let fitting = candidates.into_iter().map(with).find(fits);
-        fitting.unwrap_or_else(|| with(Precision::Nothing(Omission::Varies)))
+        let Some((first_cells, first_days)) = all.next() else { return true };
+        all.all(|(cells, days)| {
+            cells == first_cells && times::are_near(&days, &first_days, noise.days)
+        })
     }
 
-    /// The sorted cells that some items have in one field.
-    fn column(&self, items: &[Arc<Item>], name: &str, field: &Field, noise: &Noise) -> Vec<Cell> {
-        let mut cells: Vec<_> =
-            items.iter().flat_map(|item| self.cells(item, name, field, noise)).collect();
-        cells.sort_unstable();
-        cells
-    }
-
-    fn cells(&self, item: &Item, name: &str, field: &Field, noise: &Noise) -> Vec<Cell> {
-        let Field { precision, periods } = field;
+    fn cells(&self, item: &Item, name: &str, precision: &Precision, noise: &Noise) -> Vec<Cell> {
         let values = item.values_of(name);
         let values = match precision {
             Precision::Nothing(_) => &[],
@@ -167,12 +157,14 @@ impl Usual {
             _ => values,
         };
         let cells = values.iter().map(|read| {
-            let masked = match precision.day(read) {
-                Some(day) => periods.mask(day, noise.days),
-                None => precision
-                    .mask(Sample { read, text: noise.mask(&self.key, name, &read.timeless) }),
+            let day = precision.day(read);
+            let masked = match day {
+                Some(_) => ANY_DAY.into(),
+                None => {
+                    precision.mask(Sample { read, text: noise.mask(&self.key, &read.timeless) })
+                }
             };
-            Cell { masked, read: Arc::clone(read) }
+            Cell { masked, read: Arc::clone(read), day }
         });
         cells.collect()
     }
@@ -181,12 +173,12 @@ impl Usual {
         let entries = items.iter().map(|item| {
             let mut entry = Entry { item: Arc::clone(item), fields: Fields::new() };
             for name in item.values.keys() {
-                let field = match self.fields.get(name) {
-                    Some(field) => field,
+                let precision = match self.fields.get(name) {
+                    Some(precision) => precision,
                     None if self.maps.contains(parent(name)) => continue,
                     None => &self.unknown,
                 };
-                entry.set(name, self.cells(item, name, field, noise));
+                entry.set(name, self.cells(item, name, precision, noise));
             }
             entry
         });
@@ -195,24 +187,31 @@ impl Usual {
 
     /// `None` if the runs do not end with the field.
     pub(crate) fn precision(&self, field: &str) -> Option<&Precision> {
-        Some(&self.fields.get(field)?.precision)
+        self.fields.get(field)
     }
 
     pub(crate) fn precisions(&self) -> impl Iterator<Item = (&String, &Precision)> {
-        self.fields.iter().map(|(name, field)| (name, &field.precision))
+        self.fields.iter()
+    }
+
+    /// Those of the field with a path, and of all fields within it.
+    pub(crate) fn precisions_from<'a>(
+        &'a self,
+        path: &'a str,
+    ) -> impl Iterator<Item = (&'a String, &'a Precision)> {
+        at_or_below(&self.fields, path)
     }
 
     pub(super) fn set_precision(&mut self, field: &str, precision: Precision) {
-        if let Some(field) = self.fields.get_mut(field) {
-            field.precision = precision;
-        }
+        self.fields.insert(field.into(), precision);
     }
 
-    /// Leaves out the fields in which a second reading of the same run differs from the first.
-    pub(super) fn omit_changes(&mut self, [first, second]: [&[Arc<Item>]; 2], noise: &Noise) {
-        let changed = self.fields.iter().filter(|(name, field)| {
-            self.column(first, name, field, noise) != self.column(second, name, field, noise)
-        });
+    /// Leaves out the fields in which two readings of one run differ.
+    pub(super) fn omit_changes(&mut self, readings: &[Items; 2], noise: &Noise) {
+        let changed = self
+            .fields
+            .iter()
+            .filter(|(name, precision)| !self.are_alike(readings, name, precision, noise));
         for name in Vec::from_iter(changed.map(|(name, _)| name.clone())) {
             self.set_precision(&name, Precision::Nothing(Omission::ChangedByReads));
         }
@@ -221,12 +220,11 @@ impl Usual {
     /// Compares no more of any field than `other` does.
     pub(super) fn narrow(&mut self, other: &Self) {
         for (name, further) in &other.fields {
-            let field = self.fields.entry(name.clone()).or_insert_with(|| further.clone());
-            field.precision = field.precision.lowest(&further.precision);
-            field.periods.widen(&further.periods);
+            let precision =
+                self.fields.get(name).map_or_else(|| further.clone(), |own| own.lowest(further));
+            self.set_precision(name, precision);
         }
-        let further = other.movable.iter().filter(|field| !self.movable.contains(field));
-        self.movable.extend(Vec::from_iter(further.cloned()));
+        self.movable.extend(other.movable.iter().cloned());
     }
 
     /// Whether an item is of a kind whose number does not vary.
@@ -257,7 +255,7 @@ fn maps(runs: &[BTreeSet<&String>]) -> Words {
             |name: &&&String| runs.iter().filter(|other| other.contains(**name)).count() == 1;
         run.iter().filter(is_own).map(|name| parent(name).to_owned()).collect()
     });
-    if runs.len() > 1 { crate::text::common(of_runs) } else { Words::new() }
+    if runs.len() > 1 { common(of_runs) } else { Words::new() }
 }
 
 fn shared_words(runs: &[Vec<Entry>]) -> BTreeMap<String, Words> {

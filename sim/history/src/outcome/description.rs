@@ -1,5 +1,7 @@
 //! Turns the items that differ into differences, which have no value apart from a plain word.
 
+use std::collections::BTreeSet;
+
 use super::difference::{Change, Difference};
 use crate::diff::entry::{Cell, Entry};
 use crate::diff::pairing::Pair;
@@ -39,7 +41,7 @@ pub(super) fn of_pair(
         return vec![Difference { value, usual, ..status }];
     }
     // The leaves of a document say more than the whole.
-    let with_leaves: Vec<_> = pair
+    let with_leaves: BTreeSet<_> = pair
         .fields()
         .filter(|field| outer_field(field) != *field)
         .map(|field| outer_field(field))

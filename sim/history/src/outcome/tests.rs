@@ -121,6 +121,47 @@ fn a_time_differs_only_if_faults_cannot_explain_it_in_any_store() {
 }
 
 #[test]
+fn the_dates_of_other_rows_hide_no_wrong_one() {
+    let with = |last: u8, delay: u8| {
+        let days = (1..=last).map(|day| format!(", {day} ann 2026-01-{:02}", day + delay));
+        format!("nights: id guest day{}", days.collect::<String>())
+    };
+    let usual = with(20, 0);
+    assert_eq!(outcome(&with(20, 1), [&usual; 2]), "");
+    assert_eq!(outcome(&(with(19, 0) + ", 20 ann 2026-01-08"), [&usual; 2]), "nights.day Replaced");
+    assert_eq!(outcome(&(with(20, 0) + ", 21 ann 2026-01-08"), [&usual; 2]), "nights Duplicate");
+}
+
+#[test]
+fn a_name_or_a_gap_alone_hides_no_value() {
+    let with = |order: u8, documents: [&str; 2]| {
+        let mut history = tables(&format!("orders: id, {order}"));
+        history.state = with_keys(vec![key("a:1", documents[0]), key("a:2", documents[1])]).state;
+        history
+    };
+    let [ann, bob] = [r#"{"user_id": "ann", "cents": 5}"#, r#"{"user_id": "bob", "cents": 0}"#];
+    let swapped = [&*ann.replace("ann", "bob"), &*bob.replace("bob", "ann")];
+    let [first, second] = [r#"{"last_seq": 1}"#, r#"{"last_seq": 2}"#];
+    for (order, own, usual, is_equal) in [
+        (1, swapped, [ann, bob], false),
+        (1, [second, "0"], [first, "0"], false),
+        (2, [second, "INV-2"], [first, "INV-1"], true),
+        (2, [r#"{"count": 2}"#, "0"], [r#"{"count": 1}"#, "0"], false),
+        (1, ["2026-01-01,ann,10", "0"], ["2026-01-01,ann,5", "0"], false),
+    ] {
+        let usual = baseline([with(1, usual), with(1, usual)]);
+        assert_eq!(compare(&with(order, own), &usual).is_empty(), is_equal, "{own:?}");
+    }
+}
+
+#[test]
+fn numbers_tell_the_steady_rows_apart_too() {
+    let usual = ["events: kind, 1, 2", "events: kind, 1, 2, 2"];
+    assert_eq!(outcome("events: kind, 1, 2, 2, 2", usual), "");
+    assert_eq!(outcome("events: kind, 2, 2", usual), "events Missing");
+}
+
+#[test]
 fn a_row_that_refers_to_another_parent_differs() {
     let with = |orders: &str, items: &str| {
         format!("orders: id user, {orders}; items: order_id name, {items}")
@@ -129,7 +170,7 @@ fn a_row_that_refers_to_another_parent_differs() {
     assert_eq!(outcome(&with("4 bob, 7 ann", "7 mug, 4 hat"), [&usual; 2]), "");
     assert_eq!(
         outcome(&with("1 ann, 2 bob", "1 mug, 1 hat"), [&usual; 2]),
-        "items.order_id Replaced ann bob"
+        "items.order_id Replaced"
     );
 }
 

@@ -11,7 +11,7 @@ use super::difference::{Fields, RowDifference, TableDifference};
 use super::table::{Row, Table, TableId, date_of};
 use crate::comparison::{is_generated, replace_words};
 use crate::diff::compared::{Compared, Diff};
-use crate::diff::entry::{Entry, MASK};
+use crate::diff::entry::{Entry, MASK, at_or_below};
 use crate::diff::items::CollectionKey;
 use crate::diff::layout::Layout;
 use crate::diff::pairing::{Pair, Pairing};
@@ -70,8 +70,8 @@ fn is_exact(precision: &Precision) -> bool {
 }
 
 fn has_leaves(usual: &Usual, column: &str) -> bool {
-    let mut fields = usual.precisions().map(|(field, _)| field);
-    fields.any(|field| field.strip_prefix(column).is_some_and(|rest| rest.starts_with('.')))
+    let mut fields = usual.precisions_from(column);
+    fields.any(|(field, _)| field[column.len()..].starts_with('.'))
 }
 
 /// One table in a run and in its reference.
@@ -164,11 +164,10 @@ impl Rows<'_> {
     /// The values that say what a row is about. A time does not, but a plain date may.
     fn content(&self, side: usize, entry: &Entry) -> Row {
         let values = self.row(side, entry).0.columns.iter().map(|column| {
-            let read = &entry.cells(&column.name).first()?.read;
-            let precision = self.compared.learned.precision(&column.name);
-            if read.text.len() == DATE_BYTES && date_of(&read.text).is_some() {
-                Some(read.text.clone())
-            } else if precision.unwrap_or(&Precision::Values).day(read).is_some() {
+            let cell = entry.cells(&column.name).first()?;
+            if cell.read.text.len() == DATE_BYTES && date_of(&cell.read.text).is_some() {
+                Some(cell.read.text.clone())
+            } else if cell.day.is_some() {
                 Some(MASK.into())
             } else {
                 self.value(entry, &column.name)
@@ -236,16 +235,15 @@ impl Rows<'_> {
 
 /// An array counts as one leaf, in any order. A field that is not compared at all may have a random name, and is removed.
 fn mask_leaves(value: &mut Json, path: &str, entry: &Entry, usual: &Usual) {
-    let is_below = |field: &str, path: &str| {
-        field.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with(['[', '.']))
-    };
     match value {
         Json::Object(fields) => fields.retain(|name, field| {
             let path = format!("{path}.{}", pattern(name));
             mask_leaves(field, &path, entry, usual);
-            entry.fields.keys().any(|own| is_below(own, &path))
+            at_or_below(&entry.fields, &path).next().is_some()
         }),
-        _ if varying_fields(usual).any(|field| is_below(field, path)) => *value = MASK.into(),
+        _ if usual.precisions_from(path).any(|(_, precision)| !is_exact(precision)) => {
+            *value = MASK.into()
+        }
         Json::Array(items) => items.sort_by_cached_key(ToString::to_string),
         _ => {}
     }

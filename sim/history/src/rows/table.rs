@@ -137,14 +137,23 @@ impl Table {
     }
 }
 
-/// The date with which a value starts, if it is a time.
+/// The date of a value that is a date or a time, and nothing else.
 pub fn date_of(value: &str) -> Option<Date> {
     /// The length of `2026-01-01 00:00:00.000000000+00:00`.
     const TIME_CHARS_MAX: usize = 35;
-    let date = value
-        .get(..10)
-        .filter(|date| date.as_bytes()[4] == b'-' && value.len() <= TIME_CHARS_MAX)?;
-    date.parse().ok()
+    let (date, rest) = value.split_at_checked(10)?;
+    let is_time = match rest.as_bytes() {
+        [] => true,
+        [b' ' | b'T', _, _, b':', clock @ ..] => {
+            clock.iter().all(|byte| byte.is_ascii_digit() || b":.+- ZUTC".contains(byte))
+        }
+        _ => false,
+    };
+    if is_time && date.as_bytes()[4] == b'-' && value.len() <= TIME_CHARS_MAX {
+        date.parse().ok()
+    } else {
+        None
+    }
 }
 
 /// Whether `name` ends a dotted path, as `orders` and `public.orders` end `shop.public.orders`. As in SQL, case
@@ -183,6 +192,16 @@ mod tests {
         }
         for name in ["ders", "public", "other.orders"] {
             assert!(!names_table(name, "shop.public.orders"), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_date_counts_only_without_other_data() {
+        for time in ["2026-01-31", "2026-01-31T09:30Z", "2026-01-31 09:30:00.25+01"] {
+            assert_eq!(date_of(time), Some(Date::constant(2026, 1, 31)), "{time}");
+        }
+        for line in ["2026-01-31,ann,500", "2026-01-31 500", "2026-01-31 09:30 paid"] {
+            assert_eq!(date_of(line), None, "{line}");
         }
     }
 

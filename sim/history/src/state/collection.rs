@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use holdover_standin::words;
-use holdover_wire::field_name;
 
 use super::leaves::Leaf;
 use super::queues;
@@ -39,21 +38,10 @@ impl CollectionId {
         if matches!(path, "value" | "[]" | "lines[]") { self.local(&self.pattern) } else { path }
     }
 
-    /// Whether a field is named like one with serial ids.
-    pub(crate) fn has_id_in(&self, path: &str) -> bool {
-        is_id(self.name_of(path))
-    }
-
     /// Its pattern or the name of one of its records, without the project's directory.
     pub(crate) fn local<'a>(&self, name: &'a str) -> &'a str {
         name.splitn(self.project_depth + 1, '/').last().unwrap_or(name)
     }
-}
-
-pub(crate) fn is_id(name: &str) -> bool {
-    field_name::split(name)
-        .last()
-        .is_some_and(|word| words::is_among(word, "id ids pk seq sequence"))
 }
 
 /// One value of a field.

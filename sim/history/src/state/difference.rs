@@ -59,9 +59,10 @@ pub(crate) fn differences(runs: [&History; 2], layout: &Layout, drawn: &[f64]) -
             Some(Precision::Words(shared)) if !shared.contains(masked) => Some(MASK),
             _ => Some(masked),
         });
+        let differing: BTreeSet<_> = fields.iter().map(|field| field.path.clone()).collect();
         for (path, precision) in learned.precisions() {
             if matches!(precision, Precision::Words(_) | Precision::Count(_))
-                && fields.iter().all(|field| field.path != *path)
+                && !differing.contains(path)
             {
                 let is_drawn = |[own, usual]: &[f64; 2]| drawn.contains(&(own - usual).abs());
                 let numbers = differing_numbers(states, id, path);

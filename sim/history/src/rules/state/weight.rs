@@ -9,13 +9,13 @@ use holdover_standin::words;
 use super::{Circumstances, StateBreach, StateViolation, repetition};
 use crate::baseline::Baseline;
 use crate::comparison::replace_words;
-use crate::diff::gaps::is_chosen;
+use crate::diff::compared::Diff;
+use crate::diff::gaps::{is_chosen, may_be_id};
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::suggests_log;
 use crate::rules::inputs::ChangedInputs;
 use crate::rules::superseded::Versions;
-use crate::state::collection::is_id;
 use crate::state::writes::Writes;
 use crate::state::{
     CollectionId, Difference, FieldDifference, PRESENCE, SIZE, Source, State, Value,
@@ -150,6 +150,17 @@ impl Scale<'_> {
         })
     }
 
+    /// Whether a key that was written as often as usual has the id to which a gap has moved a row.
+    fn may_quote_row(&self, field: &FieldDifference) -> bool {
+        let write_count = |history: &History, values: &[Value]| -> usize {
+            values.iter().map(|value| history.writers_of_key(&value.record).len()).sum()
+        };
+        let count = write_count(self.run, &field.own);
+        count > 0
+            && count == write_count(self.reference, &field.usual)
+            && Diff::new(self.run, self.reference, &self.baseline.layout).has_moved_ids(field)
+    }
+
     /// The weight of a field, in a collection that has lost or changed some value.
     fn of_field(&self, id: &CollectionId, field: &FieldDifference) -> Weight {
         let name = id.name_of(&field.path);
@@ -168,10 +179,11 @@ impl Scale<'_> {
             is_bookkeeping(name),
             field.path == SIZE,
             is_changed && self.is_input(field),
-            is_id(name)
+            may_be_id(name)
                 && is_changed
                 && !is_chosen(field, self.run)
                 && field.values().all(|value| !value.is_empty()),
+            self.may_quote_row(field),
             // The references do not show whether it is random.
             is_changed
                 && !is_amount
@@ -196,9 +208,9 @@ impl Scale<'_> {
     fn of_additions(&self, id: &CollectionId, fields: &[FieldDifference]) -> (StateBreach, Weight) {
         let Circumstances { is_race, counts_once, .. } = self.circumstances;
         let is_copy = fields.iter().any(|field| field.is_copy)
-            && fields
-                .iter()
-                .all(|field| field.is_copy || is_id(&field.path) || is_bookkeeping(&field.path));
+            && fields.iter().all(|field| {
+                field.is_copy || may_be_id(&field.path) || is_bookkeeping(&field.path)
+            });
         let has_record = fields.iter().any(|field| field.path == PRESENCE);
         let has_item = fields.iter().any(|field| field.path.contains("[]"));
         let is_of_client =
