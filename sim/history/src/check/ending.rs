@@ -2,11 +2,12 @@
 //!
 //! The run is compared with each reference that its requests allow, and has no outcome if it ends as any of them. Each
 //! costs a run, so the likeliest comes first. Otherwise its state is read again after the look-ahead, and the nearest
-//! reference gives the differences.
+//! reference gives the differences. That also happens after [late writes](LateWrites).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::late_writes::LateWrites;
 use super::look::{Place, Run};
 use super::race::Race;
 use super::references::{Reference, Seed, count_once, without};
@@ -78,11 +79,12 @@ impl Ending<'_> {
         if all.is_empty() {
             all.push(Allowed::new(Arc::clone(&baseline.runs[0]), Client::Unmatched));
         }
-        let nearest = if latest.is_some_and(|found| found.is_final()) {
+        let late_writes = self.late_writes(all.last().map(|allowed| allowed.client));
+        let nearest = if latest.is_some_and(|found| found.is_final()) && late_writes.is_empty() {
             all.last().map(|equal| (equal, BTreeSet::new()))
         } else {
             let drift = self.drift(&comparer);
-            self.nearest(&first, &all, |run, allowed| compare(run, allowed, &drift))
+            self.nearest(&first, &all, &late_writes, |run, allowed| compare(run, allowed, &drift))
         };
         let Some((allowed, differences)) = nearest else { return Vec::new() };
         let client = match is_complete {
@@ -109,6 +111,18 @@ impl Ending<'_> {
         })
     }
 
+    /// A client that has failed may rightly leave a reservation, which then expires.
+    fn late_writes(&self, client: Option<Client>) -> LateWrites {
+        match (&self.settled, client) {
+            (Some(settled), Some(Client::SawSuccess | Client::Retried))
+                if self.has_looked_ahead =>
+            {
+                LateWrites::of(&self.run.history(), settled.end_ns, self.run)
+            }
+            _ => LateWrites::default(),
+        }
+    }
+
     /// The run as it is after the look-ahead.
     fn read_again(&self) -> Option<Arc<History>> {
         if !self.has_looked_ahead {
@@ -130,13 +144,16 @@ impl Ending<'_> {
         &self,
         first: &History,
         references: &'a [Allowed],
+        late_writes: &LateWrites,
         compare: impl Fn(&History, &Allowed) -> Found,
     ) -> Option<(&'a Allowed, BTreeSet<Difference>)> {
         let early: Vec<_> = references.iter().map(|allowed| compare(first, allowed)).collect();
-        let is_open = self.settled.is_some() && !early.iter().any(Found::is_final);
+        let is_open =
+            self.settled.is_some() && !early.iter().any(Found::is_final) || !late_writes.is_empty();
         let late = if is_open { self.read_again() } else { None };
         let all = references.iter().zip(early).map(|(allowed, early)| {
-            (allowed, early.after(late.as_ref().map(|late| compare(late, allowed)).as_ref()))
+            let late = late.as_ref().map(|late| compare(late, allowed));
+            (allowed, early.after(late.as_ref(), |collection| late_writes.may_change(collection)))
         });
         all.min_by_key(|(_, differences)| {
             let places: BTreeSet<_> =

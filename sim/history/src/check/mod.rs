@@ -20,6 +20,7 @@ mod ending;
 mod harm;
 mod ids;
 mod inspection;
+mod late_writes;
 mod look;
 mod lost_work;
 mod matched;

@@ -61,7 +61,7 @@ impl Compared {
                 fields.entry(path).or_default()[side].extend(keyed);
             }
         }
-        fields.into_iter().filter_map(|(path, sides)| FieldDifference::of(path, sides)).collect()
+        fields.into_iter().filter_map(|(path, sides)| FieldDifference::of(path, &sides)).collect()
     }
 
     /// Compares only the number of a field's values.
@@ -109,7 +109,7 @@ impl<'a> Diff<'a> {
             });
             entries
         });
-        times::show_moved([&mut own, &mut usual], self.noise.days);
+        times::show_moved(&mut own, &mut usual, self.noise.days);
         rearrange(&own, &mut usual, &learned.movable, &self.noise);
         Compared { key, own, usual, learned }
     }

@@ -46,11 +46,10 @@ impl Link {
         }
         let mut rows = without(child.0, &child.1.movable);
         for row in &mut rows {
-            let named = row.item.values_of(&self.column).iter().filter_map(|id| {
+            let cells = row.item.values_of(&self.column).iter().filter_map(|id| {
                 Some(Cell { masked: names.get(&id.text)?.clone(), read: id.clone(), day: None })
             });
-            let cells = named.collect();
-            row.set(&self.column, cells);
+            row.set(&self.column, cells.collect());
         }
         rows
     }

@@ -26,7 +26,8 @@ pub(super) fn are_near(own: &[i64], usual: &[i64], run_days: i64) -> bool {
 }
 
 /// Gives each time without a match its day. The longer run has lasted for `run_days`.
-pub(super) fn show_moved(sides: [&mut [Entry]; 2], run_days: i64) {
+pub(super) fn show_moved(own: &mut [Entry], usual: &mut [Entry], run_days: i64) {
+    let sides = [own, usual];
     let margin = DRIFT_DAYS_MAX + run_days;
     let [own, mut usual] = sides.each_ref().map(|entries| times_by_field(entries));
     let mut moved = Vec::new();

@@ -64,25 +64,32 @@ impl Found {
     }
 
     pub(crate) fn differences(&self) -> BTreeSet<Difference> {
-        self.after(None)
+        self.after(None, |_| false)
     }
 
     /// The differences that last, if the same runs have been compared again after the look-ahead.
     ///
-    /// The reference has not aged, so only a collection that has differed or had a declared state counts then, and no new kind of item. One
-    /// that has expired or cannot be read by then keeps its earlier differences.
-    pub(crate) fn after(&self, late: Option<&Self>) -> BTreeSet<Difference> {
+    /// The reference has not aged, so only a collection that has differed or had a declared state counts then, and no new kind of item,
+    /// unless faults have caused a late write to it. One that has expired or cannot be read by then keeps its earlier differences.
+    pub(crate) fn after(
+        &self,
+        late: Option<&Self>,
+        has_late_write: impl Fn(&Collection) -> bool,
+    ) -> BTreeSet<Difference> {
         let mut differences = BTreeSet::new();
         let none = Counts::new();
-        let open: BTreeSet<_> = self.collections.keys().chain(&self.declared).collect();
+        let mut open: BTreeSet<_> = self.collections.keys().chain(&self.declared).collect();
+        let later = late.iter().flat_map(|late| late.collections.keys());
+        open.extend(later.filter(|collection| has_late_write(collection)));
         for collection in open {
             let early = self.collections.get(collection).unwrap_or(&none);
             let is_comparable =
                 |late: &&Self| late.scope.covers(collection) && !self.expiring.contains(collection);
             let counts = late.filter(is_comparable).map(|late| late.collections.get(collection));
             for (difference, count) in counts.unwrap_or(Some(early)).into_iter().flatten() {
+                let is_new = matches!(difference.change, Change::Extra | Change::New);
                 let times = match early.get(difference) {
-                    None if matches!(difference.change, Change::Extra | Change::New) => continue,
+                    None if is_new && !has_late_write(collection) => continue,
                     Some(earlier) if earlier < count && difference.is_addition() => Times::Growing,
                     _ if *count > 1 => Times::Several,
                     _ => Times::Once,

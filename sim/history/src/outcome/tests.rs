@@ -324,7 +324,7 @@ fn a_key_that_expires_counts_if_it_outlasts_the_run() {
         let found = compare(&with("2"), &usual);
         assert_eq!(words(found.differences()), expected);
         let expired = compare(&with_keys(Vec::new()), &usual);
-        assert_eq!(words(found.after(Some(&expired))), expected);
+        assert_eq!(words(found.after(Some(&expired), |_| false)), expected);
     }
 }
 
@@ -353,7 +353,7 @@ fn the_look_ahead_decides_about_the_collections_that_differed_before_it() {
     ] {
         // A nightly job has removed the session.
         let late = compare(&state(order, mails, ""), &usual);
-        assert_eq!(words(early.after(Some(&late))), expected);
+        assert_eq!(words(early.after(Some(&late), |_| false)), expected);
     }
 }
 
@@ -397,7 +397,7 @@ fn a_row_with_a_declared_state_is_compared_again_after_the_look_ahead() {
     let usual = baseline([refunds("completed"), refunds("completed")]);
     let early = compare(&refunds("review"), &usual);
     assert!(early.is_empty() && !early.is_final());
-    let after = |state| words(early.after(Some(&compare(&refunds(state), &usual))));
+    let after = |state| words(early.after(Some(&compare(&refunds(state), &usual)), |_| false));
     assert_eq!(["review", "completed"].map(after), ["", ""]);
     assert_eq!(after("void"), "refunds.state Replaced void completed");
 }

@@ -242,7 +242,7 @@ fn mask_leaves(value: &mut Json, path: &str, entry: &Entry, usual: &Usual) {
             at_or_below(&entry.fields, &path).next().is_some()
         }),
         _ if usual.precisions_from(path).any(|(_, precision)| !is_exact(precision)) => {
-            *value = MASK.into()
+            *value = MASK.into();
         }
         Json::Array(items) => items.sort_by_cached_key(ToString::to_string),
         _ => {}

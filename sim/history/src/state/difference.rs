@@ -110,7 +110,7 @@ fn differing_numbers(
     let sides = states.map(|state| {
         state.values(id, path).iter().map(|value| (value.timeless.as_str(), value)).collect()
     });
-    FieldDifference::of(path, sides).filter(|field| field.numbers().is_some())
+    FieldDifference::of(path, &sides).filter(|field| field.numbers().is_some())
 }
 
 /// A further file, as a failed upload leaves, takes the place of none.

@@ -20,7 +20,7 @@ pub struct FieldDifference {
 
 impl FieldDifference {
     /// Each value comes with the part of it that counts. `None` if both sides have the same.
-    pub(crate) fn of(path: &str, sides: [Vec<(&str, &Value)>; 2]) -> Option<Self> {
+    pub(crate) fn of(path: &str, sides: &[Vec<(&str, &Value)>; 2]) -> Option<Self> {
         // Equal records cancel first, so that a report names the one that differs.
         let rest = [[0, 1], [1, 0]].map(|[side, other]| {
             let others = sides[other].iter().map(|(key, value)| (&value.record, *key));

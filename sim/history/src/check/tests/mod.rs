@@ -8,6 +8,7 @@ mod effects;
 mod ending;
 mod ids;
 mod inputs;
+mod late_writes;
 mod marks;
 mod owners;
 mod race;

@@ -66,16 +66,30 @@ pub(super) fn counterparts(model: &[Exchange], own: &[Exchange]) -> Vec<Option<u
                 && !own[first].is_settled
                 && write.repeats(&own[first])
         };
-        if let Some(first) = found.iter_mut().flatten().find(|first| is_first_attempt(**first)) {
+        let free: Vec<_> = (0..model.len())
+            .filter(|at| found[*at].is_none() && model[*at].shares_site(write))
+            .collect();
+        // The next test may start with the request at which the last one has failed. Only what follows shows that.
+        let continues_alike = |at: usize| {
+            next_other_write(own, index)
+                .zip(next_other_write(model, at))
+                .is_some_and(|(own, usual)| own.shares_site(usual))
+        };
+        let starts_anew = |at: usize| {
+            !write.is_retry && !continues_alike(at) && free.iter().copied().any(continues_alike)
+        };
+        let repeated = found.iter_mut().enumerate().find_map(|(at, first)| {
+            first.as_mut().filter(|first| is_first_attempt(**first) && !starts_anew(at))
+        });
+        if let Some(first) = repeated {
             if write.success().is_some() || own[*first].success().is_none() {
                 *first = index;
             }
             continue;
         }
         let own_words = write.words();
-        let free =
-            (0..model.len()).filter(|at| found[*at].is_none() && model[*at].shares_site(write));
         let best = free
+            .into_iter()
             .min_by_key(|at| (words[*at].symmetric_difference(&own_words).count(), *at < latest));
         if let Some(best) = best.filter(|_| !write.is_retry) {
             found[best] = Some(index);
@@ -95,6 +109,14 @@ pub(super) fn counterparts(model: &[Exchange], own: &[Exchange]) -> Vec<Option<u
         found[read] = alike.map(|(_, index)| *index);
     }
     found
+}
+
+/// The next write of an exchange's client that does not repeat it.
+fn next_other_write(all: &[Exchange], index: usize) -> Option<&Exchange> {
+    let own = &all[index];
+    all[index..]
+        .iter()
+        .find(|other| other.label.writes && other.client == own.client && !other.repeats(own))
 }
 
 fn previous_write(all: &[Exchange], index: usize) -> Option<usize> {

@@ -72,6 +72,31 @@ fn a_serial_id_is_replaced_only_for_its_own_route() {
 }
 
 #[test]
+fn an_equal_request_of_the_next_test_is_no_retry() {
+    let create = |id| exchange("POST /drafts", &format!(r#"201||{{"id": {id}}}"#));
+    let on = |request: &str| exchange(request, "200");
+    let model = [
+        create(1),
+        on("GET /drafts/1"),
+        on("DELETE /drafts/1"),
+        create(2),
+        on("POST /drafts/2/issue"),
+        on("GET /drafts/2"),
+    ];
+    let lost = exchange("POST /drafts", "");
+    let next_test = [
+        lost.clone(),
+        create(2),
+        on("POST /drafts/2/issue"),
+        on("GET /drafts/2"),
+        Exchange { is_retry: true, ..create(3) },
+    ];
+    assert_eq!(lines(&model, &next_test), ["GET /drafts/3", "GET /drafts/2"]);
+    let same_test = [lost, create(5), on("GET /drafts/5"), on("DELETE /drafts/5"), create(6)];
+    assert_eq!(lines(&model, &same_test), ["GET /drafts/5", "GET /drafts/6"]);
+}
+
+#[test]
 fn each_user_keeps_a_session_and_gets_its_latest_credentials() {
     let cookies = [
         exchange("GET /cart|Cookie: s=ann1", "200"),
