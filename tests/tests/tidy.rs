@@ -131,7 +131,6 @@ const BANS: &[Ban] = &[
             ("sim/harness/src/system/any/caches.rs", "fields that a sweep sets for its own system"),
             ("sim/harness/src/system/boots.rs", "a field of a cache that no run reads"),
             ("sim/history/src/history.rs", "fields that cache what follows from their own history"),
-            ("sim/history/src/baseline.rs", "a field that caches what follows from its own runs"),
             (
                 "sim/standin/src/openapi/mod.rs",
                 "a field that caches an example of its own description",

@@ -145,6 +145,11 @@ impl<'a, Answers: Iterator<Item = (u8, &'a [u8])>> Session<'a, Answers> {
             let portal = self.portals.entry(name).or_default();
             portal.columns = Rc::clone(&columns);
             name = portal.statement;
+        } else if let Some(portal) = self.portals.get_mut(&b""[..])
+            && portal.statement == name
+        {
+            // tokio-postgres describes a typed query after it has bound it.
+            portal.columns = Rc::clone(&columns);
         }
         let statement = self.statements.get_mut(name)?;
         statement.columns = columns;
@@ -197,4 +202,39 @@ fn columns(mut rest: &[u8]) -> Option<Rc<[Column<'_>]>> {
         Some(Column { name, type_id })
     };
     (0..count).map(column).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cells::Cell;
+
+    fn stream(messages: &[(u8, &[u8])]) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        for (tag, body) in messages {
+            bytes.push(*tag);
+            bytes.extend(u32::try_from(body.len() + 4).unwrap().to_be_bytes());
+            bytes.extend(*body);
+        }
+        bytes
+    }
+
+    #[test]
+    fn a_statement_that_is_described_after_its_binding_names_its_columns() {
+        let call = stream(&[
+            (b'P', b"\0SELECT id FROM jobs\0\0\0"),
+            (b'B', b"\0\0\0\0\0\0\0\x01\0\x01"),
+            (b'D', b"S\0"),
+            (b'E', b"\0\0\0\0\0"),
+            (b'S', b""),
+        ]);
+        let answers = stream(&[
+            (b't', b"\0\0"),
+            (b'T', b"\0\x01id\0\0\0\0\0\0\0\0\0\0\x17\0\x04\xff\xff\xff\xff\0\0"),
+            (b'D', b"\0\x01\0\0\0\x04\0\0\0\x07"),
+            (b'C', b"SELECT 1\0"),
+            (b'Z', b"I"),
+        ]);
+        assert_eq!(decode(&[&call], &answers)[0].returned, [[Cell::new(Some("id"), "7")]]);
+    }
 }
