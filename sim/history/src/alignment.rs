@@ -8,7 +8,8 @@
 //! denied orders 2 and 3, and the second only order 3.
 //!
 //! Requests match by their site and by the words that every fault-free run sends, so ids and times do not
-//! matter. A retry matches the same request as its first attempt.
+//! matter. A retry matches the same request as its first attempt. Two tests may start with equal requests, and only the
+//! request that follows shows which of them has run.
 
 use std::collections::BTreeSet;
 
@@ -79,13 +80,14 @@ impl Alignment {
         let received = workload.requests(reference).into_iter().filter(|request| {
             verdict(reference, request) != Verdict::Unknown && !workload.is_poll(reference, request)
         });
+        let mut attempts = own_attempts(run, workload);
         let mut matcher = Matcher {
+            attempts: attempts.clone(),
             run,
             reference,
             workload,
             slots: received.map(|request| (request, Standing::Unsent)).collect(),
         };
-        let mut attempts = own_attempts(run, workload);
         let sent = run.sent_words();
         for closeness in [Closeness::Values, Closeness::Names, Closeness::Site] {
             attempts.retain(|attempt| !matcher.acknowledge(attempt, closeness, &sent));
@@ -195,7 +197,9 @@ struct Matcher<'a> {
     run: &'a History,
     reference: &'a History,
     workload: &'a Workload,
-    /// The requests of the reference.
+    /// The requests of the run.
+    attempts: Vec<&'a ClientRequest>,
+    /// Those of the reference.
     slots: Vec<(&'a ClientRequest, Standing)>,
 }
 
@@ -214,14 +218,32 @@ impl Matcher<'_> {
         verdict(self.run, attempt) == verdict(self.reference, self.slots[place].0)
     }
 
+    /// Whether the client's next request goes to the same site after an attempt as after the request at a place.
+    fn continues_alike(&self, attempt: &ClientRequest, place: usize) -> bool {
+        let is_of_client = |other: &&ClientRequest| other.sending.client == attempt.sending.client;
+        let later = self.attempts.partition_point(|other| other.call <= attempt.call);
+        let own = self.attempts[later..].iter().copied().find(is_of_client);
+        let usual = self.slots[place + 1..].iter().map(|(request, _)| *request).find(is_of_client);
+        match own.zip(usual) {
+            Some((own, usual)) => {
+                self.run.operations[own.call].request
+                    == self.reference.operations[usual.call].request
+            }
+            // Without a next request, nothing speaks against the first place.
+            None => own.is_none(),
+        }
+    }
+
     fn acknowledge(&mut self, attempt: &ClientRequest, closeness: Closeness, sent: &Words) -> bool {
         let is_reworded = verdict(self.run, attempt) == Verdict::Success
             && self.workload.is_reworded(self.run, attempt, sent);
         let find = |standing: Standing| {
-            let mut places = self.alike(attempt, closeness);
-            places.find(|place| {
+            let mut places = self.alike(attempt, closeness).filter(|place| {
                 self.slots[*place].1 == standing && self.has_usual_outcome(attempt, *place)
-            })
+            });
+            let first = places.next()?;
+            let continues_alike = |place: &usize| self.continues_alike(attempt, *place);
+            Some([first].into_iter().chain(places).find(continues_alike).unwrap_or(first))
         };
         // A client may also retry after a response that reports a failure in its body.
         let retried = || {

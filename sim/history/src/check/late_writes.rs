@@ -39,9 +39,6 @@ impl LateWrites {
         let baseline = references.baseline();
         let Some(usual) = baseline.runs.first() else { return Self::default() };
         let mut late = destinations(run, settled_ns);
-        // The second half of a fault-free run shows the frequent timers, and costs no further run.
-        let idle = destinations(usual, usual.start_ns().midpoint(usual.end_ns));
-        late.retain(|destination| !idle.contains(destination));
         if !late.is_empty()
             && let Some(lasting) = references.get(Reference::Lasting)
         {

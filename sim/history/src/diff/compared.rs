@@ -10,6 +10,7 @@ use super::layout::Layout;
 use super::movable::rearrange;
 use super::noise::Noise;
 use super::pairing::Pairing;
+use super::quotes::Quotes;
 use super::times;
 use super::usual::Usual;
 use crate::history::History;
@@ -84,8 +85,14 @@ pub(crate) struct Diff<'a> {
 }
 
 impl<'a> Diff<'a> {
-    pub(crate) fn new(run: &'a History, reference: &'a History, layout: &'a Layout) -> Self {
+    pub(crate) fn new(
+        run: &'a History,
+        reference: &'a History,
+        layout: &'a Layout,
+        quotes: Quotes,
+    ) -> Self {
         let mut noise = Noise::of([run, reference]);
+        noise.quotes = quotes;
         let tables = tables_by_id(run).zip(tables_by_id(reference)).map(<[_; 2]>::from);
         if let Some([own, usual]) = &tables {
             for (id, own) in own {
@@ -93,7 +100,7 @@ impl<'a> Diff<'a> {
                 let may_grow = !layout.is_fixed(id) || layout.of_table(id).steady.is_some();
                 for column in own[0].1.columns.iter().filter(|column| column.is_serial) {
                     let serial = [own, usual].map(|replicas| numbers(replicas, &column.name));
-                    noise.add_serial(serial, may_grow);
+                    noise.add_serial(&own[0].1.name, serial, may_grow);
                 }
             }
         }
@@ -190,6 +197,9 @@ impl<'a> Diff<'a> {
                 numeric: items::numeric_fields(records.own.iter().map(|entry| &*entry.item))
                     .cloned()
                     .collect(),
+                names: [&records.own, &records.usual].map(|entries| {
+                    entries.iter().map(|entry| id.local(&entry.item.key).to_owned()).collect()
+                }),
                 differing: records.differing_fields(|_, masked| Some(masked)),
             })
             .collect();
@@ -231,9 +241,8 @@ impl<'a> Diff<'a> {
         let all = collections.into_iter().map(|one| {
             let items = sides.each_ref().map(|side| side.get(one).map_or(&[][..], Vec::as_slice));
             let mut compared = self.compare(CollectionKey::StandIn(one.clone()), items);
-            // A parameter may quote the id of a row under any name.
             for field in compared.differing_fields(|_, masked| Some(masked)) {
-                if self.has_moved_ids(&field) {
+                if self.has_moved_ids(&field) && self.noise.nouns.is_label(&field.path) {
                     compared.mask_values(&field.path);
                 }
             }

@@ -18,6 +18,7 @@ pub(crate) mod noise;
 mod origin;
 pub(crate) mod pairing;
 pub(crate) mod precision;
+pub(crate) mod quotes;
 mod shape;
 mod steady;
 mod times;

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use holdover_standin::words;
 
 use super::items::CollectionKey;
+use super::quotes::{Nouns, Quotes};
 use crate::comparison::{is_generated, replace_words};
 use crate::history::History;
 use crate::state::{FieldDifference, Value};
@@ -25,6 +26,9 @@ pub(super) struct Noise {
     shifted: Vec<Serial>,
     /// Of those that have a gap, the ids of the rows whose ids have changed, in the run and in its reference.
     pub(super) moved: [BTreeSet<i64>; 2],
+    /// The names of the tables with a shifted column.
+    pub(super) nouns: Nouns,
+    pub(super) quotes: Quotes,
     /// The whole days that the longest run has lasted.
     pub(super) days: i64,
 }
@@ -40,7 +44,7 @@ impl Noise {
     }
 
     /// Another length is normal for a column that `may_grow`, and shifts nothing.
-    pub(super) fn add_serial(&mut self, serial: Serial, may_grow: bool) {
+    pub(super) fn add_serial(&mut self, table: &str, serial: Serial, may_grow: bool) {
         let [own, usual] = serial.each_ref().map(BTreeSet::from_iter);
         let has_gap = !own.is_subset(&usual) && !usual.is_subset(&own);
         if has_gap {
@@ -52,6 +56,7 @@ impl Noise {
         }
         if has_gap || !may_grow && own != usual {
             self.shifted.push(serial);
+            self.nouns.add(table);
         }
     }
 
@@ -59,7 +64,7 @@ impl Noise {
         self.shifted.contains(numbers)
     }
 
-    /// Whether a field has nothing but such ids.
+    /// Whether a field differs only in such ids.
     pub(super) fn has_moved_ids(&self, field: &FieldDifference) -> bool {
         let has_only = |values: &[Value], ids: &BTreeSet<i64>| {
             values.iter().all(|value| value.text.parse().is_ok_and(|id| ids.contains(&id)))
@@ -81,12 +86,14 @@ impl Noise {
             };
         }
         let is_text = text.parse::<f64>().is_err();
-        replace_words(text, |word| {
+        let quotes = if self.shifted.is_empty() { Quotes::Possible } else { self.quotes };
+        quotes.replace(text, &self.nouns, |word, is_quote| {
             if word.parse::<f64>().is_err() {
                 return is_generated(word);
             }
             let digits = words::tokens(word).next().map_or(0, str::len);
-            is_issued(word) || is_text && (digits >= TIME_DIGITS_MIN || !self.shifted.is_empty())
+            let is_id = is_quote && !self.shifted.is_empty();
+            is_issued(word) || is_text && (digits >= TIME_DIGITS_MIN || is_id)
         })
     }
 }

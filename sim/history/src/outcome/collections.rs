@@ -9,6 +9,7 @@ use super::scope::{Scope, collection_of, collection_of_records};
 use crate::baseline::Baseline;
 use crate::diff::compared::{Compared, Diff};
 use crate::diff::items::CollectionKey;
+use crate::diff::quotes::Quotes;
 use crate::history::History;
 use crate::rows::TableId;
 use crate::snapshot::{Collection, CollectionKind};
@@ -43,7 +44,7 @@ impl Collections {
         baseline: &Baseline,
         is_compared: IsCompared<'_>,
     ) -> Self {
-        let diff = Diff::new(runs[0], runs[1], &baseline.layout);
+        let diff = Diff::new(runs[0], runs[1], &baseline.layout, Quotes::Labelled);
         let mut own = Self { all: Vec::new(), scope: Scope::of(runs), expiring: BTreeSet::new() };
         let table = |id: &TableId| diff.replicas(id).into_iter().flatten().next().map(|one| one.1);
         let is_wanted = |id: &TableId| {

@@ -147,10 +147,30 @@ fn a_name_or_a_gap_alone_hides_no_value() {
         (1, [second, "0"], [first, "0"], false),
         (2, [second, "INV-2"], [first, "INV-1"], true),
         (2, [r#"{"count": 2}"#, "0"], [r#"{"count": 1}"#, "0"], false),
+        (2, ["Order 2", "/orders/2"], ["Order 1", "/orders/1"], true),
+        (2, ["2 seats", "0"], ["1 seats", "0"], false),
+        (2, ["Orders: 2", "0"], ["Orders: 1", "0"], false),
+        (2, [r#"{"order_id": 2}"#, "0"], [r#"{"order_id": 1}"#, "0"], true),
+        (1, [r#"{"owner_id": 2}"#, "0"], [r#"{"owner_id": 1}"#, "0"], false),
+        (1, [r#"{"id": 2}"#, r#"{"user_id": 2}"#], [r#"{"id": 1}"#, r#"{"user_id": 1}"#], true),
         (1, ["2026-01-01,ann,10", "0"], ["2026-01-01,ann,5", "0"], false),
     ] {
         let usual = baseline([with(1, usual), with(1, usual)]);
         assert_eq!(compare(&with(order, own), &usual).is_empty(), is_equal, "{own:?}");
+    }
+}
+
+#[test]
+fn after_a_gap_only_a_number_with_a_label_is_taken_for_an_id() {
+    let with = |id: u8, text: &str| format!("orders: id, {id}; notes: text, {text}");
+    for (own, usual, expected) in [
+        ("INV-1002", "INV-1001", ""),
+        ("order:2", "order:1", ""),
+        ("paid#2", "paid#1", ""),
+        ("refunded:1000", "refunded:500", "notes.text Replaced"),
+        ("seats:2", "seats:1", "notes.text Replaced"),
+    ] {
+        assert_eq!(outcome(&with(2, own), [&with(1, usual); 2]), expected, "{own}");
     }
 }
 

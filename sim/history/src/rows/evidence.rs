@@ -16,6 +16,7 @@ use crate::diff::items::CollectionKey;
 use crate::diff::layout::Layout;
 use crate::diff::pairing::{Pair, Pairing};
 use crate::diff::precision::Precision;
+use crate::diff::quotes::Quotes;
 use crate::diff::usual::Usual;
 use crate::history::History;
 use crate::snapshot::outer_field;
@@ -31,7 +32,7 @@ pub(crate) fn differences(
     reference: &History,
     layout: &Layout,
 ) -> Option<Vec<TableDifference>> {
-    let diff = Diff::new(run, reference, layout);
+    let diff = Diff::new(run, reference, layout, Quotes::Possible);
     for id in layout.fixed_tables() {
         if let [own, [(_, usual), ..]] = diff.replicas(id)
             && own.iter().any(|(_, table)| table.extent != usual.extent)

@@ -17,6 +17,7 @@ use crate::diff::entry::MASK;
 use crate::diff::items::CollectionKey;
 use crate::diff::layout::Layout;
 use crate::diff::precision::Precision;
+use crate::diff::quotes::Quotes;
 use crate::history::History;
 
 /// Compression moves the size of a whole file by less than a tenth.
@@ -48,7 +49,8 @@ pub(crate) fn differences(runs: [&History; 2], layout: &Layout, drawn: &[f64]) -
     let [Some(own), Some(usual)] = &runs.map(|run| layout.view(run)) else { return Vec::new() };
     let states = [&**own, &**usual];
     let mut all = Vec::new();
-    for records in Diff::new(runs[0], runs[1], layout).records(states) {
+    let diff = Diff::new(runs[0], runs[1], layout, Quotes::Possible);
+    for records in diff.records(states) {
         let CollectionKey::Records(id) = &records.key else { continue };
         if id.apart().is_some() || !layout.has_fixed_records(id) {
             continue;
@@ -72,6 +74,9 @@ pub(crate) fn differences(runs: [&History; 2], layout: &Layout, drawn: &[f64]) -
         // The bodies of two statuses have nothing in common.
         if id.source == Source::Read && fields.first().is_some_and(|one| one.path == PRESENCE) {
             fields.truncate(1);
+        }
+        for field in &mut fields {
+            field.has_moved_ids = diff.has_moved_ids(field);
         }
         if !fields.is_empty() {
             let is_torn = id.source == Source::File && has_torn_file(states, id, &fields);

@@ -16,6 +16,8 @@ pub struct FieldDifference {
     pub usual: Vec<Value>,
     /// Whether the run has nothing but further copies of the reference's values.
     pub is_copy: bool,
+    /// Whether its numbers are the ids of rows that a gap in their sequence has moved, perhaps by chance.
+    pub has_moved_ids: bool,
 }
 
 impl FieldDifference {
@@ -40,7 +42,7 @@ impl FieldDifference {
         let is_copy = usual.is_empty() && own.iter().all(|(key, _)| known.contains(key));
         let [own, usual] =
             [own, usual].map(|side| side.into_iter().map(|(_, value)| value.clone()).collect());
-        Some(Self { path: path.into(), own, usual, is_copy })
+        Some(Self { path: path.into(), own, usual, is_copy, has_moved_ids: false })
     }
 
     /// The run's number and the reference's for each value, if only numbers have changed.

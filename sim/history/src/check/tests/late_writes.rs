@@ -16,7 +16,10 @@ fn promoted(tier: &str, late: Option<&str>) -> Arc<History> {
             script.sql("web", PROMOTE, 1);
             ""
         });
-        script.wait(60);
+        // The job is slow, so that the table is written until the run settles.
+        script.wait(50);
+        script.sql("web", PROMOTE, 1);
+        script.wait(10);
         if let Some(write) = late {
             script.wait(3_600);
             script.sql("web", write, 1);

@@ -9,7 +9,6 @@ use holdover_standin::words;
 use super::{Circumstances, StateBreach, StateViolation, repetition};
 use crate::baseline::Baseline;
 use crate::comparison::replace_words;
-use crate::diff::compared::Diff;
 use crate::diff::gaps::{is_chosen, may_be_id};
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
@@ -156,9 +155,7 @@ impl Scale<'_> {
             values.iter().map(|value| history.writers_of_key(&value.record).len()).sum()
         };
         let count = write_count(self.run, &field.own);
-        count > 0
-            && count == write_count(self.reference, &field.usual)
-            && Diff::new(self.run, self.reference, &self.baseline.layout).has_moved_ids(field)
+        field.has_moved_ids && count > 0 && count == write_count(self.reference, &field.usual)
     }
 
     /// The weight of a field, in a collection that has lost or changed some value.

@@ -39,6 +39,29 @@ fn requests_match_by_their_values() {
 }
 
 #[test]
+fn the_next_request_shows_which_test_has_sent_one_of_two_equal_requests() {
+    let send = |steps: &'static [(&str, Link)]| {
+        move |script: &mut Script| {
+            for (request, link) in steps {
+                script.request(request, *link, |_| PAID);
+            }
+        }
+    };
+    const DRAFT: (&str, Link) = ("POST /drafts", Works);
+    const LOST: (&str, Link) = ("POST /drafts", LosesRequest);
+    const DISCARD: (&str, Link) = ("POST /discard", Works);
+    const ISSUE: (&str, Link) = ("POST /issue", Works);
+    let baseline = baseline(&[], send(&[DRAFT, DISCARD, DRAFT, ISSUE]));
+    let denied = |steps| -> Vec<_> {
+        let alignment = Alignment::of(&history(&[], send(steps)), &baseline.runs[0], &baseline);
+        alignment.denials(Bound::Least).map(|(_, is_denied)| is_denied).collect()
+    };
+    assert_eq!(denied(&[LOST, DRAFT, ISSUE]), [true, true, false, false]);
+    assert_eq!(denied(&[LOST, DRAFT, DISCARD]), [false, false, true, true]);
+    assert_eq!(denied(&[DRAFT, LOST]), [false, true, true, true]);
+}
+
+#[test]
 fn another_response_is_an_acknowledgement_only_for_a_retry() {
     let run = |is_retry: bool| {
         denied(move |script| {
