@@ -1,5 +1,6 @@
 // A BullMQ worker that charges orders. With BUG, it marks a job as charged first, so a retry skips the charge.
 import { Worker } from "bullmq";
+import { connection } from "./bullmq_connection.js";
 import { charge } from "./payments.js";
 
 async function handle(job) {
@@ -10,7 +11,7 @@ async function handle(job) {
   await charge(job.data.order);
 }
 
-const worker = new Worker("charges", handle, { connection: { host: "db" } });
+const worker = new Worker("charges", handle, { connection });
 worker.on("error", (error) => console.error(error.message));
 worker.on("failed", (job, error) => console.error(`job ${job?.id} failed: ${error.message}`));
 process.on("SIGTERM", async () => {

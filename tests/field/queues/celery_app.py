@@ -34,7 +34,8 @@ def submit(order: str) -> None:
         try:
             charge.delay(order)
             return
-        except (OperationalError, RedisError) as error:
+        # kombu raises an AttributeError if its connection is reset while it declares the queue.
+        except (OperationalError, RedisError, AttributeError) as error:
             print(error, flush=True)
             time.sleep(1)
 

@@ -6,7 +6,7 @@ use holdover_standin::Fate;
 
 use super::{Literal, final_verdict, has_own_seed, stand_in_driver, verdict, with_row};
 use crate::History;
-use crate::check::{DefaultRule, Driver, Moment, Setup, Stage};
+use crate::check::{DefaultRule, Driver, Moment, Setup, Stage, Visibility};
 use crate::testing::Link::{self, LosesRequest, LosesResponse, Works};
 use crate::testing::{history, run};
 
@@ -164,4 +164,21 @@ fn an_overdue_effect_still_needs_its_record() {
     };
     assert_eq!(late(None), Some(DefaultRule::EffectRecorded.into()));
     assert_eq!(late(Some("paid")), None);
+}
+
+#[test]
+fn only_a_difference_at_its_own_stand_in_shows_a_doubtful_repetition() {
+    let searches = |links: &[Link]| {
+        Arc::new(history(&[], |script| {
+            for link in links {
+                script.call("web", r#"POST /search {"item":"mug"}"#, *link);
+            }
+        }))
+    };
+    let twice = searches(&[LosesResponse, Works]);
+    let run = &Literal::new(&searches(&[Works]), &[&twice]);
+    let mut driver = stand_in_driver();
+    assert_eq!(verdict(&mut driver, Stage::Effects, run), "asks: effect-once");
+    let shown: Vec<_> = driver.doubts().map(|anomaly| anomaly.visibility(run)).collect();
+    assert_eq!(shown, [Visibility::Partial("api".into())]);
 }

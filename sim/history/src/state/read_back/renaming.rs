@@ -1,5 +1,6 @@
 //! Gives a read the ids and credentials that its client would send now.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_standin::words;
@@ -37,6 +38,33 @@ impl Renaming {
                 for (leaf, other) in usual.iter().zip(others.into_iter().flatten()) {
                     self.learn_value(model, leaf, &other.value);
                 }
+            }
+        }
+    }
+
+    /// Moves aside each id of the `model` that the run has never got, if the run has given that id to another object.
+    ///
+    /// For example, the first of two invoices is 2 after a rollback, and the second was never sent. A read of the second
+    /// then asks for 3, which it would have got.
+    pub(super) fn avoid_taken_ids(&mut self, model: &[Exchange]) {
+        let mut issued = Self::default();
+        for write in model.iter().filter(|exchange| exchange.label.writes) {
+            for leaf in write.success().map_or_default(Message::values) {
+                issued.learn_value(write, &leaf, &leaf.value);
+            }
+        }
+        let mut taken = BTreeMap::<String, BTreeSet<u64>>::new();
+        for ((owner, _), own) in &self.serial {
+            taken.entry(owner.clone()).or_default().extend(own.parse::<u64>());
+        }
+        for (owner, id) in issued.serial.into_keys() {
+            let Some(taken) = taken.get_mut(&owner) else { continue };
+            if id.parse().is_ok_and(|number| taken.contains(&number))
+                && let Entry::Vacant(place) = self.serial.entry((owner, id))
+            {
+                let next = taken.last().map_or(0, |last| last.saturating_add(1));
+                taken.insert(next);
+                place.insert(next.to_string());
             }
         }
     }
