@@ -133,7 +133,7 @@ impl Model {
                 renaming.learn(usual, &own[*index]);
             }
         }
-        renaming.avoid_taken_ids(&self.exchanges);
+        renaming.avoid_taken_ids(&self.exchanges, own);
         let mut reads = Vec::new();
         for record in &self.reads {
             let mut read = Read {

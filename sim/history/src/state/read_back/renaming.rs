@@ -46,18 +46,12 @@ impl Renaming {
     ///
     /// For example, the first of two invoices is 2 after a rollback, and the second was never sent. A read of the second
     /// then asks for 3, which it would have got.
-    pub(super) fn avoid_taken_ids(&mut self, model: &[Exchange]) {
-        let mut issued = Self::default();
-        for write in model.iter().filter(|exchange| exchange.label.writes) {
-            for leaf in write.success().map_or_default(Message::values) {
-                issued.learn_value(write, &leaf, &leaf.value);
-            }
-        }
+    pub(super) fn avoid_taken_ids(&mut self, model: &[Exchange], own: &[Exchange]) {
         let mut taken = BTreeMap::<String, BTreeSet<u64>>::new();
-        for ((owner, _), own) in &self.serial {
-            taken.entry(owner.clone()).or_default().extend(own.parse::<u64>());
+        for (owner, id) in Self::serial_ids(own) {
+            taken.entry(owner).or_default().extend(id.parse::<u64>());
         }
-        for (owner, id) in issued.serial.into_keys() {
+        for (owner, id) in Self::serial_ids(model) {
             let Some(taken) = taken.get_mut(&owner) else { continue };
             if id.parse().is_ok_and(|number| taken.contains(&number))
                 && let Entry::Vacant(place) = self.serial.entry((owner, id))
@@ -67,6 +61,17 @@ impl Renaming {
                 place.insert(next.to_string());
             }
         }
+    }
+
+    /// The short ids in the responses to some writes, each after a part of its route.
+    fn serial_ids(exchanges: &[Exchange]) -> impl Iterator<Item = (String, String)> {
+        let mut issued = Self::default();
+        for write in exchanges.iter().filter(|exchange| exchange.label.writes) {
+            for leaf in write.success().map_or_default(Message::values) {
+                issued.learn_value(write, &leaf, &leaf.value);
+            }
+        }
+        issued.serial.into_keys()
     }
 
     fn learn_value(&mut self, model: &Exchange, leaf: &Leaf, own: &str) {
