@@ -253,7 +253,10 @@ pub fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         say(&one_line(&format!("The answers are in {}. Commit that file.", file.display())));
     }
     if open_count == 0 {
-        say(&one_line(&format!("No outcome is open in {}.", plan_directory.display())));
+        say(&one_line(&format!(
+            "No outcome is open in {}. Only `sweep`, `merge` and `replay --all` leave their outcomes there.",
+            plan_directory.display()
+        )));
         return Ok(Verdict::Holds);
     }
     say(&format!(

@@ -218,16 +218,16 @@ impl Matcher<'_> {
         verdict(self.run, attempt) == verdict(self.reference, self.slots[place].0)
     }
 
-    /// Whether the client's next request goes to the same site after an attempt as after the request at a place.
-    fn continues_alike(&self, attempt: &ClientRequest, place: usize) -> bool {
+    /// Whether the client's next request is the same after an attempt as after the request at a place.
+    fn continues_alike(&self, attempt: &ClientRequest, place: usize, closeness: Closeness) -> bool {
         let is_of_client = |other: &&ClientRequest| other.sending.client == attempt.sending.client;
         let later = self.attempts.partition_point(|other| other.call <= attempt.call);
         let own = self.attempts[later..].iter().copied().find(is_of_client);
         let usual = self.slots[place + 1..].iter().map(|(request, _)| *request).find(is_of_client);
         match own.zip(usual) {
             Some((own, usual)) => {
-                self.run.operations[own.call].request
-                    == self.reference.operations[usual.call].request
+                self.workload.likeness(self.run, own, closeness)
+                    == self.workload.likeness(self.reference, usual, closeness)
             }
             // Without a next request, nothing speaks against the first place.
             None => own.is_none(),
@@ -242,8 +242,14 @@ impl Matcher<'_> {
                 self.slots[*place].1 == standing && self.has_usual_outcome(attempt, *place)
             });
             let first = places.next()?;
-            let continues_alike = |place: &usize| self.continues_alike(attempt, *place);
-            Some([first].into_iter().chain(places).find(continues_alike).unwrap_or(first))
+            if self.continues_alike(attempt, first, Closeness::Names) {
+                return Some(first);
+            }
+            let all: Vec<_> = [first].into_iter().chain(places).collect();
+            let best = [Closeness::Names, Closeness::Site].into_iter().find_map(|next| {
+                all.iter().copied().find(|place| self.continues_alike(attempt, *place, next))
+            });
+            Some(best.unwrap_or(first))
         };
         // A client may also retry after a response that reports a failure in its body.
         let retried = || {

@@ -16,6 +16,8 @@ class Orders(BaseHTTPRequestHandler):
             queue.enqueue("rq_jobs.charge", order, retry=Retry(max=3, interval=[1, 2, 4]))
             self.send_response(202)
         except RedisError:
+            # After a failover, the old primary refuses writes until its client reconnects.
+            queue.connection.connection_pool.disconnect()
             self.send_response(503)
         self.send_header("Content-Length", "0")
         self.end_headers()

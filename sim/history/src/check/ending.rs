@@ -60,11 +60,7 @@ impl Ending<'_> {
         let comparer = Comparer::new(baseline, &is_compared);
         let compare = |run: &History, allowed: &Allowed, drift: &Found| {
             let experiment = |calls: &[usize]| without(&allowed.history, calls, self.run);
-            let mut found = comparer.compare_beside(run, &allowed.history, drift, &experiment);
-            if self.settled.is_none() {
-                found.remove_expiring();
-            }
-            found
+            comparer.compare_beside(run, &allowed.history, drift, &experiment)
         };
         let (mut all, mut latest) = (Vec::new(), None);
         let mut visit = |allowed: Allowed| {

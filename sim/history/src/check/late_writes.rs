@@ -27,6 +27,8 @@ enum Destination {
     StandIn {
         host: Arc<str>,
         operation: String,
+        /// A timer's report and a late mail to a customer may share their route.
+        outline: String,
     },
 }
 
@@ -61,7 +63,7 @@ impl LateWrites {
             (Destination::StandIn { host, .. }, CollectionKind::Objects) => {
                 *host == collection.role
             }
-            (Destination::StandIn { host, operation }, CollectionKind::Effects) => {
+            (Destination::StandIn { host, operation, .. }, CollectionKind::Effects) => {
                 (host, operation) == (&collection.role, &collection.name)
             }
             _ => false,
@@ -91,7 +93,11 @@ fn destinations(run: &History, after_ns: u64) -> BTreeSet<Destination> {
     }
     for outside in run.writes.iter().filter(|outside| outside.at_ns > after_ns) {
         let operation = outside.write.operation.clone();
-        all.insert(Destination::StandIn { host: Arc::clone(&outside.host), operation });
+        all.insert(Destination::StandIn {
+            host: Arc::clone(&outside.host),
+            operation,
+            outline: outside.outline.clone(),
+        });
     }
     all
 }

@@ -20,7 +20,7 @@ use diffy::{DiffOptions, Line};
 
 use holdover_events::clock_range::ClockRange;
 pub use record::replace_words;
-pub(crate) use record::{RecordMasks, hide_replicas, is_generated, mask_times};
+pub(crate) use record::{RecordMasks, hide_replicas, is_generated, latest_time_s, mask_times};
 use row::{Row, shape};
 use serial::Serial;
 pub(crate) use time::unix_s;

@@ -73,10 +73,24 @@ pub fn replace_words(mut text: &str, mut is_selected: impl FnMut(&str) -> bool) 
 
 /// Replaces dates, and Unix times near `now_s`.
 pub(crate) fn mask_times(text: &str, now_s: i64) -> String {
+    replace_words(text, |word| is_time(word, now_s))
+}
+
+/// The latest of the times that [`mask_times`] replaces.
+pub(crate) fn latest_time_s(text: &str, now_s: i64) -> Option<i64> {
+    let mut latest = None;
     replace_words(text, |word| {
-        let is_near = || unix_s(word).is_some_and(|time_s| time_s.abs_diff(now_s) < NEAR_S);
-        time_length(word).is_some() || word.len() >= 10 && word.parse::<f64>().is_ok() && is_near()
-    })
+        if is_time(word, now_s) {
+            latest = latest.max(unix_s(word));
+        }
+        false
+    });
+    latest
+}
+
+fn is_time(word: &str, now_s: i64) -> bool {
+    let is_near = || unix_s(word).is_some_and(|time_s| time_s.abs_diff(now_s) < NEAR_S);
+    time_length(word).is_some() || word.len() >= 10 && word.parse::<f64>().is_ok() && is_near()
 }
 
 /// Whether a word looks like a time or a random id.

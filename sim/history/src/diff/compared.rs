@@ -65,6 +65,10 @@ impl Compared {
         fields.into_iter().filter_map(|(path, sides)| FieldDifference::of(path, &sides)).collect()
     }
 
+    fn differing_values(&self) -> Vec<FieldDifference> {
+        self.differing_fields(|_, masked| Some(masked))
+    }
+
     /// Compares only the number of a field's values.
     fn mask_values(&mut self, field: &str) {
         let entries = self.own.iter_mut().chain(&mut self.usual);
@@ -91,8 +95,7 @@ impl<'a> Diff<'a> {
         layout: &'a Layout,
         quotes: Quotes,
     ) -> Self {
-        let mut noise = Noise::of([run, reference]);
-        noise.quotes = quotes;
+        let mut noise = Noise::of([run, reference], quotes);
         let tables = tables_by_id(run).zip(tables_by_id(reference)).map(<[_; 2]>::from);
         if let Some([own, usual]) = &tables {
             for (id, own) in own {
@@ -121,9 +124,9 @@ impl<'a> Diff<'a> {
         Compared { key, own, usual, learned }
     }
 
-    /// Whether a field has only the ids of rows that a gap in their sequence has moved.
+    /// Whether a field has only the ids that have moved, after a gap in some table.
     pub(crate) fn has_moved_ids(&self, field: &FieldDifference) -> bool {
-        self.noise.has_moved_ids(field)
+        self.noise.has_shifted_rows() && self.noise.has_moved_ids(field)
     }
 
     /// The replicas of a table in each run.
@@ -178,39 +181,51 @@ impl<'a> Diff<'a> {
     fn table(&self, id: &TableId) -> Compared {
         let replicas = self.replicas(id);
         let [own, usual] = [0, 1].map(|side| items::of_table(replicas[side], self.runs[side]));
-        self.compare(CollectionKey::Table(id.clone()), [&own, &usual])
+        let mut table = self.compare(CollectionKey::Table(id.clone()), [&own, &usual]);
+        if !self.noise.moved[0].is_empty() {
+            for field in table.differing_values() {
+                if self.noise.quotes_moved_ids(&field.path, &field) {
+                    table.mask_values(&field.path);
+                }
+            }
+        }
+        table
     }
 
     /// The answers, keys and files that both runs show. `states` are their [views](Layout::view).
-    pub(crate) fn records(&self, states: [&State; 2]) -> Vec<Compared> {
+    ///
+    /// Those may show that further ids have moved, so they come before the [stand-ins](Self::stand_ins).
+    pub(crate) fn records(&mut self, states: [&State; 2]) -> Vec<Compared> {
         let sides = states.map(items::of_records);
         let ids: BTreeSet<_> = sides.iter().flat_map(BTreeMap::keys).collect();
         let mut all = Vec::new();
         for id in ids.into_iter().filter(|id| self.shows(states, id)) {
             let items = sides.each_ref().map(|side| side.get(id).map_or(&[][..], Vec::as_slice));
-            all.push((id, self.compare(CollectionKey::Records(id.clone()), items)));
+            let records = self.compare(CollectionKey::Records(id.clone()), items);
+            let differing = records.differing_values();
+            all.push((id, records, differing));
         }
-        let fields: Vec<_> = all
-            .iter()
-            .map(|(id, records)| gaps::Fields {
-                id,
-                numeric: items::numeric_fields(records.own.iter().map(|entry| &*entry.item))
-                    .cloned()
-                    .collect(),
-                names: [&records.own, &records.usual].map(|entries| {
-                    entries.iter().map(|entry| id.local(&entry.item.key).to_owned()).collect()
-                }),
-                differing: records.differing_fields(|_, masked| Some(masked)),
-            })
-            .collect();
-        for ((_, records), paths) in
-            all.iter_mut().zip(gaps::with_ids(&fields, self.runs[0], &self.noise))
-        {
-            for path in paths {
-                records.mask_values(path);
-            }
+        for (id, records, differing) in &all {
+            let names = [&records.own, &records.usual]
+                .map(|entries| entries.iter().map(|entry| id.local(&entry.item.key)).collect());
+            gaps::add_moved_ids(&mut self.noise, id, names, differing, self.runs[0]);
         }
-        all.into_iter().map(|(_, records)| records).collect()
+        all.into_iter()
+            .map(|(_, records, differing)| self.without_ids(records, &differing))
+            .collect()
+    }
+
+    fn without_ids(&self, mut items: Compared, differing: &[FieldDifference]) -> Compared {
+        let numeric: Vec<_> =
+            items::numeric_fields(items.own.iter().map(|entry| &*entry.item)).cloned().collect();
+        let records = match &items.key {
+            CollectionKey::Records(id) => Some(id),
+            CollectionKey::Table(_) | CollectionKey::StandIn(_) => None,
+        };
+        for path in gaps::with_ids(records, &numeric, differing, self.runs[0], &self.noise) {
+            items.mask_values(path);
+        }
+        items
     }
 
     /// Whether a collection can be compared in two states.
@@ -240,13 +255,9 @@ impl<'a> Diff<'a> {
         let collections: BTreeSet<_> = sides.iter().flat_map(BTreeMap::keys).collect();
         let all = collections.into_iter().map(|one| {
             let items = sides.each_ref().map(|side| side.get(one).map_or(&[][..], Vec::as_slice));
-            let mut compared = self.compare(CollectionKey::StandIn(one.clone()), items);
-            for field in compared.differing_fields(|_, masked| Some(masked)) {
-                if self.has_moved_ids(&field) && self.noise.nouns.is_label(&field.path) {
-                    compared.mask_values(&field.path);
-                }
-            }
-            compared
+            let compared = self.compare(CollectionKey::StandIn(one.clone()), items);
+            let differing = compared.differing_values();
+            self.without_ids(compared, &differing)
         });
         all.collect()
     }

@@ -20,7 +20,7 @@ const WORD_BYTES_MAX: usize = 24;
 pub(crate) struct Cell {
     pub(crate) masked: String,
     pub(crate) read: Arc<Value>,
-    /// The number of its day, if it is a time and that is compared.
+    /// The number of its day, if it is or quotes a time, and that is compared.
     pub(crate) day: Option<i64>,
 }
 
@@ -45,6 +45,10 @@ impl Ord for Cell {
 }
 
 impl Cell {
+    pub(crate) fn is_time(&self) -> bool {
+        self.day.is_some() && self.read.quoted_day.is_none()
+    }
+
     pub(crate) fn number(&self) -> Option<f64> {
         self.masked.parse().ok()
     }

@@ -7,109 +7,86 @@
 use std::collections::BTreeSet;
 
 use holdover_standin::words;
-use holdover_wire::field_name;
 
 use super::noise::Noise;
-use super::quotes::{Nouns, Quotes};
+use super::quotes::{Label, Nouns, Quotes, names_id};
+use super::times;
 use crate::history::History;
 use crate::state::{CollectionId, FieldDifference, Source, Value};
-use crate::text::{Words, has_digit};
+use crate::text::has_digit;
 
 /// PostgreSQL skips up to 32 numbers after a crash.
 const GAP_MAX: f64 = 100.0;
 
-/// The fields of one collection.
-pub(super) struct Fields<'a> {
-    pub(super) id: &'a CollectionId,
-    /// Those that have nothing but whole numbers in the run.
-    pub(super) numeric: Vec<String>,
-    /// The names of the records in the run and in its reference.
-    pub(super) names: [Vec<String>; 2],
-    pub(super) differing: Vec<FieldDifference>,
-}
-
-/// For each collection, the paths whose values differ at most in serial ids, or in the records that have those.
-pub(super) fn with_ids<'a>(
-    all: &'a [Fields<'_>],
+/// Adds the ids that one collection shows to have moved. `names` are those of its records in the run and in its reference.
+pub(super) fn add_moved_ids(
+    noise: &mut Noise,
+    id: &CollectionId,
+    names: [Vec<&str>; 2],
+    differing: &[FieldDifference],
     run: &History,
-    noise: &Noise,
-) -> Vec<Vec<&'a str>> {
-    let has_moved_up = |id: &CollectionId, field: &FieldDifference| {
-        let name = id.name_of(&field.path);
-        let is_gap = |[own, usual]: &[f64; 2]| (1.0..=GAP_MAX).contains(&(own - usual));
-        // A field such as `seq` may be a cursor, so only a gap in a table shows that it has ids.
-        let is_serial = names_id(name)
-            && field.numbers().is_some_and(|pairs| pairs.iter().all(is_gap))
-            || may_be_id(name) && noise.has_moved_ids(field);
-        is_serial && !is_chosen(field, run)
-    };
-    let mut moved: Words = noise.moved.iter().flatten().map(ToString::to_string).collect();
-    let mut nouns = noise.nouns.clone();
-    for Fields { id, names, differing, .. } in all {
-        let is_own = |field: &&FieldDifference| {
-            noise.quotes == Quotes::Possible || has_own_ids(id, &field.path)
-        };
-        let shifted = differing.iter().filter(|field| has_moved_up(id, field)).filter(is_own);
-        let mut ids: Words =
-            shifted.flat_map(FieldDifference::values).map(|value| value.text.clone()).collect();
-        if noise.quotes == Quotes::Labelled {
-            ids.extend(renumbered(names));
-        }
-        if !ids.is_empty() {
-            nouns.add(id.local(&id.pattern));
-        }
-        moved.extend(ids);
-    }
-    let has_moved = |id: &CollectionId, field: &FieldDifference| {
-        has_moved_up(id, field) && field.values().all(|value| moved.contains(&value.text))
-    };
-    let paths = all.iter().map(|Fields { id, numeric, differing, .. }| {
-        // Jobs in another order swap their ids, and a further or a missing record shows in their number.
-        let mut paths: BTreeSet<_> =
-            numeric.iter().map(String::as_str).filter(|path| names_id(id.name_of(path))).collect();
-        for field in differing {
-            if has_moved(id, field) || quotes_ids(id, field, &moved, &nouns, noise.quotes) {
-                paths.insert(&field.path);
-            } else if field.own.len() == field.usual.len() {
-                paths.remove(field.path.as_str());
-            }
-        }
-        Vec::from_iter(paths)
-    });
-    paths.collect()
-}
-
-fn ends_with_any(name: &str, list: &str) -> bool {
-    field_name::split(name).last().is_some_and(|word| words::is_among(word, list))
-}
-
-fn names_id(name: &str) -> bool {
-    ends_with_any(name, "id ids pk")
-}
-
-pub(crate) fn may_be_id(name: &str) -> bool {
-    names_id(name) || ends_with_any(name, "seq sequence")
-}
-
-/// Whether a field with ids has those of its own records, as `id` has, and `order_id` in `GET /orders`.
-fn has_own_ids(id: &CollectionId, path: &str) -> bool {
+) {
     let mut nouns = Nouns::default();
     nouns.add(id.local(&id.pattern));
-    let name = id.name_of(path);
-    let words = field_name::split(name.rsplit('.').next().unwrap_or(name));
-    name != path || words.iter().nth_back(1).is_none_or(|stem| nouns.has(stem))
+    let mut moved =
+        if noise.quotes == Quotes::Labelled { renumbered(names) } else { Default::default() };
+    for field in differing {
+        let name = id.name_of(&field.path);
+        // `id` has the ids of its own records, and so has `order_id` in `GET /orders`. A key may be their counter.
+        let is_own = noise.quotes == Quotes::Possible || name != field.path || nouns.own(name);
+        let is_gap = |[own, usual]: &[f64; 2]| (1.0..=GAP_MAX).contains(&(own - usual));
+        if is_own
+            && names_id(name)
+            && field.numbers().is_some_and(|pairs| pairs.iter().all(is_gap))
+            && !is_chosen(field, run)
+        {
+            for (ids, values) in moved.iter_mut().zip([&field.own, &field.usual]) {
+                ids.extend(values.iter().filter_map(|value| value.text.parse::<i64>().ok()));
+            }
+        }
+    }
+    if !moved[0].is_empty() {
+        noise.nouns.add(id.local(&id.pattern));
+        for (all, ids) in noise.moved.iter_mut().zip(moved) {
+            all.extend(ids);
+        }
+    }
 }
 
 /// The numbers in which the names of equally many records differ, as `order:3` and `order:2` do.
-fn renumbered([own, usual]: &[Vec<String>; 2]) -> Words {
-    if own.len() != usual.len() {
-        return Words::new();
+fn renumbered(names: [Vec<&str>; 2]) -> [BTreeSet<i64>; 2] {
+    if names[0].len() != names[1].len() {
+        return Default::default();
     }
-    let [own, usual] = [own, usual].map(|names| -> Words {
-        let tokens = names.iter().flat_map(|name| words::tokens(name));
-        tokens.filter(|word| word.parse::<u64>().is_ok()).map(String::from).collect()
+    let [own, usual] = names.map(|names| -> BTreeSet<i64> {
+        names.into_iter().flat_map(words::tokens).filter_map(|word| word.parse().ok()).collect()
     });
-    &own ^ &usual
+    [&own - &usual, &usual - &own]
+}
+
+/// The fields whose values differ at most in serial ids, or in the items that have those. `numeric` are the fields with
+/// nothing but whole numbers in the run. `records` is `None` for the objects and effects of a stand-in.
+pub(super) fn with_ids<'a>(
+    records: Option<&CollectionId>,
+    numeric: &'a [String],
+    differing: &'a [FieldDifference],
+    run: &History,
+    noise: &Noise,
+) -> BTreeSet<&'a str> {
+    let name_of = |path: &str| records.map_or(path, |id| id.name_of(path)).to_owned();
+    // Jobs in another order swap their ids, and a further or a missing item shows in their number.
+    let mut paths: BTreeSet<_> =
+        numeric.iter().map(String::as_str).filter(|path| names_id(&name_of(path))).collect();
+    for field in differing {
+        if noise.quotes_moved_ids(&name_of(&field.path), field) && !is_chosen(field, run)
+            || records.is_some_and(|id| differs_in_quotes(id, field, noise))
+        {
+            paths.insert(&field.path);
+        } else if field.own.len() == field.usual.len() {
+            paths.remove(field.path.as_str());
+        }
+    }
+    paths
 }
 
 /// Whether a field refers to something by an id that a client has chosen, as with `{"assignee_id": 17}`.
@@ -124,14 +101,8 @@ pub(crate) fn is_chosen(field: &FieldDifference, run: &History) -> bool {
     })
 }
 
-/// Whether the texts of a field differ only in the ids that have `moved`, and in those of their own records.
-fn quotes_ids(
-    id: &CollectionId,
-    field: &FieldDifference,
-    moved: &Words,
-    nouns: &Nouns,
-    quotes: Quotes,
-) -> bool {
+/// Whether the texts of a field differ only in the ids that have moved, and in those of their own records.
+fn differs_in_quotes(id: &CollectionId, field: &FieldDifference, noise: &Noise) -> bool {
     // A bare number may be an amount, unless it is in an index.
     let is_index = id.source == Source::Key && field.path == "[]";
     let [own, usual] = [&field.own, &field.usual].map(|side| {
@@ -139,9 +110,12 @@ fn quotes_ids(
             let is_own = |word: &str| {
                 has_digit(word) && words::contains_whole(id.local(&value.record), word)
             };
-            quotes.replace(&value.timeless, nouns, |word, is_quote| {
-                let may_be_amount = !is_quote && !is_index && word.parse::<f64>().is_ok();
-                !may_be_amount && (moved.contains(word) || is_own(word))
+            noise.nouns.replace_words(&value.timeless, |word, label| {
+                let may_be_amount = noise.quotes == Quotes::Labelled
+                    && label == Label::None
+                    && !is_index
+                    && word.parse::<f64>().is_ok();
+                !may_be_amount && (noise.is_moved(word) || is_own(word))
             })
         };
         let mut texts: Vec<_> = side.iter().map(without_ids).collect();
@@ -149,5 +123,12 @@ fn quotes_ids(
         texts
     });
     let is_data = |value: &Value| value.time_s.is_some() || value.number().is_some() && !is_index;
-    own == usual && !field.values().any(is_data)
+    let [own_days, usual_days] = [&field.own, &field.usual].map(|side| {
+        let mut days: Vec<_> = side.iter().filter_map(|value| value.quoted_day).collect();
+        days.sort_unstable();
+        days
+    });
+    own == usual
+        && !field.values().any(is_data)
+        && times::are_near(&own_days, &usual_days, noise.days)
 }

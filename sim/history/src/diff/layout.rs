@@ -9,6 +9,7 @@ use super::items::{self, CollectionKey, Items, numeric_fields, tables_by_id};
 use super::links::{self, Link};
 use super::noise::Noise;
 use super::precision::Precision;
+use super::quotes::Quotes;
 use super::usual::{Lesson, Usual};
 use crate::history::History;
 use crate::rows::table::{Column, Table, TableId};
@@ -39,7 +40,7 @@ impl Layout {
     fn with_lesson(runs: &[Arc<History>], learn: impl FnOnce(&mut Self, Lesson<'_>)) -> Self {
         let Some(first) = runs.first() else { return Self::default() };
         let mut layout = Self::default();
-        let noise = &Noise::of(runs.iter().map(|run| &**run));
+        let noise = &Noise::of(runs.iter().map(|run| &**run), Quotes::Possible);
         let lesson = Lesson { noise, sent: &first.sent_words() };
         learn(&mut layout, lesson);
         layout
@@ -116,11 +117,8 @@ impl Layout {
 
     fn learn_stand_ins(&mut self, runs: &[Arc<History>], lesson: Lesson<'_>) {
         for (collection, runs) in by_collection(runs.iter().map(|run| items::of_stand_ins(run))) {
-            let ids = numeric_fields(runs.iter().flatten().map(Arc::as_ref))
-                .filter(|field| is_named_like_id(field))
-                .cloned();
             let key = CollectionKey::StandIn(collection);
-            let usual = Usual::learn(key.clone(), &runs, &ids.collect(), lesson);
+            let usual = Usual::learn(key.clone(), &runs, &BTreeSet::new(), lesson);
             self.collections.insert(key, Arc::new(usual));
         }
     }

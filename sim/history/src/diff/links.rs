@@ -39,7 +39,7 @@ impl Link {
         let mut names = BTreeMap::new();
         for parent in parents {
             let fixed = parent.fields.iter().filter(|(field, _)| is_fixed(field));
-            let cells = fixed.flat_map(|(_, cells)| cells).filter(|cell| cell.day.is_none());
+            let cells = fixed.flat_map(|(_, cells)| cells).filter(|cell| !cell.is_time());
             // An outcome would quote a plain word, which may be a secret of the parent.
             let name = format!("{:?}", Vec::from_iter(cells.map(|cell| &cell.masked)));
             names.extend(parent.item.values_of(&self.key).first().map(|id| (&id.text, name)));

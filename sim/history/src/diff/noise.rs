@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use holdover_standin::words;
 
 use super::items::CollectionKey;
-use super::quotes::{Nouns, Quotes};
+use super::quotes::{Label, Nouns, Quotes};
 use crate::comparison::{is_generated, replace_words};
 use crate::history::History;
 use crate::state::{FieldDifference, Value};
@@ -24,9 +24,9 @@ pub(super) struct Noise {
     issued: BTreeSet<u32>,
     /// The serial columns whose numbers differ. A text may quote those in any form, as in `INV-1003`.
     shifted: Vec<Serial>,
-    /// Of those that have a gap, the ids of the rows whose ids have changed, in the run and in its reference.
+    /// The ids of the rows and records that a gap has moved, in the run and in its reference.
     pub(super) moved: [BTreeSet<i64>; 2],
-    /// The names of the tables with a shifted column.
+    /// The names of those.
     pub(super) nouns: Nouns,
     pub(super) quotes: Quotes,
     /// The whole days that the longest run has lasted.
@@ -34,8 +34,8 @@ pub(super) struct Noise {
 }
 
 impl Noise {
-    pub(super) fn of<'a>(runs: impl IntoIterator<Item = &'a History>) -> Self {
-        let mut noise = Self::default();
+    pub(super) fn of<'a>(runs: impl IntoIterator<Item = &'a History>, quotes: Quotes) -> Self {
+        let mut noise = Self { quotes, ..Self::default() };
         for run in runs {
             noise.issued.extend(run.writes.iter().filter_map(|write| write.write.issued));
             noise.days = noise.days.max((run.end_ns / DAY_NS).cast_signed());
@@ -60,6 +60,10 @@ impl Noise {
         }
     }
 
+    pub(super) fn has_shifted_rows(&self) -> bool {
+        !self.shifted.is_empty()
+    }
+
     pub(super) fn is_serial(&self, numbers: &Serial) -> bool {
         self.shifted.contains(numbers)
     }
@@ -74,6 +78,16 @@ impl Noise {
             && has_only(&field.usual, &self.moved[1])
     }
 
+    /// Whether its name also says that it has ids.
+    pub(super) fn quotes_moved_ids(&self, name: &str, field: &FieldDifference) -> bool {
+        self.has_moved_ids(field) && self.nouns.announce(name)
+    }
+
+    /// Whether a word is such an id in either run.
+    pub(super) fn is_moved(&self, word: &str) -> bool {
+        word.parse().is_ok_and(|id| self.moved.iter().any(|ids| ids.contains(&id)))
+    }
+
     /// A key or a file may have nothing but a digest, so it keeps the words that look generated.
     pub(super) fn mask(&self, collection: &CollectionKey, text: &str) -> String {
         let is_issued =
@@ -86,13 +100,17 @@ impl Noise {
             };
         }
         let is_text = text.parse::<f64>().is_err();
-        let quotes = if self.shifted.is_empty() { Quotes::Possible } else { self.quotes };
-        quotes.replace(text, &self.nouns, |word, is_quote| {
+        // The leaves of a document are compared too, each under its name.
+        let has_only_ids = self.quotes == Quotes::Possible || text.starts_with(['{', '[']);
+        self.nouns.replace_words(text, |word, label| {
             if word.parse::<f64>().is_err() {
                 return is_generated(word);
             }
             let digits = words::tokens(word).next().map_or(0, str::len);
-            let is_id = is_quote && !self.shifted.is_empty();
+            let is_id = self.has_shifted_rows()
+                && (has_only_ids
+                    || label == Label::Prefix
+                    || label == Label::Name && self.is_moved(word));
             is_issued(word) || is_text && (digits >= TIME_DIGITS_MIN || is_id)
         })
     }

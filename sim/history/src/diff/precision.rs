@@ -6,12 +6,10 @@
 use super::entry::MASK;
 use super::shape::{Ids, is_encoded};
 use crate::comparison::replace_words;
-use crate::rows::days::{day_number, day_of};
+use crate::rows::days::{day_at, day_number, day_of};
 use crate::rows::table::date_of;
 use crate::state::{Omission, Value};
 use crate::text::{Words, common, has_digit};
-
-const DAY_S: i64 = 86_400;
 
 /// From the highest to the lowest. The first four compare a time by its [day](super::times).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -104,7 +102,7 @@ impl Precision {
             Self::Words(_) => None,
             _ => return None,
         };
-        value.time_s.map(|time_s| time_s.div_euclid(DAY_S)).or(date.map(day_number))
+        value.time_s.map(day_at).or(date.map(day_number))
     }
 }
 

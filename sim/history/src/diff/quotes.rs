@@ -1,4 +1,4 @@
-//! The numbers within a text that may quote the id of a row or of a record.
+//! The numbers that may quote the id of a row or of a record.
 //!
 //! After a gap in a sequence, `Order 2` rightly stands for `Order 1`. `2 seats` in place of `1 seats` is no evidence of a
 //! bug then, but nothing shows that it is right either.
@@ -9,8 +9,14 @@ use holdover_wire::field_name;
 use crate::comparison::replace_words;
 use crate::text::Words;
 
-/// The words that announce the id of anything.
-const LABELS: &str = "id ids pk uid parent number no ref reference";
+/// The last words of the names of ids.
+const ID_WORDS: &str = "id ids pk";
+
+/// These may also name a cursor or a place, so only the ids of some table show that they name an id.
+const SERIAL_WORDS: &str = "seq sequence uid parent";
+
+/// These name an id only by themselves, or after the name of a table.
+const NUMBER_WORDS: &str = "number no ref reference";
 
 /// Which numbers a comparison takes for ids, once a gap has moved some.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -18,8 +24,18 @@ pub(crate) enum Quotes {
     /// Each that could be one. What still differs may be direct evidence.
     #[default]
     Possible,
-    /// Only those with a label, as in `/orders/2`, `#2`, `INV-2` and `order 2`. A run passes if nothing differs then.
+    /// Only those with a label. A run passes if nothing differs then.
     Labelled,
+}
+
+/// What stands before a number in a text.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Label {
+    None,
+    /// The name of a thing or a path, as in `order 2` and `/orders/2`. `your order: 1200` has one too.
+    Name,
+    /// A prefix, as in `#2` and `INV-1002`. The number is then no amount, although it may not be the id itself.
+    Prefix,
 }
 
 /// The names of the things whose ids have moved, in the singular.
@@ -41,42 +57,56 @@ impl Nouns {
         }
     }
 
-    pub(super) fn has(&self, word: &str) -> bool {
-        self.0.contains(word)
+    /// Whether the last part of a path is one word, or has one of these before its last, as `order_id` has.
+    pub(super) fn own(&self, path: &str) -> bool {
+        let words = field_name::split(path.rsplit('.').next().unwrap_or(path));
+        words.iter().nth_back(1).is_none_or(|stem| self.0.contains(stem))
     }
 
-    /// Whether the name of a field, or the word before a number, announces an id.
-    pub(super) fn is_label(&self, name: &str) -> bool {
-        let last = field_name::split(name).pop();
-        last.is_some_and(|word| self.has(&word) || words::is_among(&word, LABELS))
+    /// Whether the name of a field, or the word before a number, announces an id. `seat_number` does not, beside orders.
+    pub(super) fn announce(&self, name: &str) -> bool {
+        may_be_id(name)
+            || field_name::split(name).last().is_some_and(|word| self.0.contains(word))
+            || ends_with_any(name, NUMBER_WORDS) && self.own(name)
     }
-}
 
-impl Quotes {
-    /// Like [`replace_words`], but `is_selected` also learns whether a word stands where an id may.
-    pub(super) fn replace(
-        self,
+    /// Like [`replace_words`], but `is_selected` also gets the label of each number.
+    pub(super) fn replace_words(
+        &self,
         text: &str,
-        nouns: &Nouns,
-        mut is_selected: impl FnMut(&str, bool) -> bool,
+        mut is_selected: impl FnMut(&str, Label) -> bool,
     ) -> String {
-        // One label may announce a list of ids.
-        let mut label = "";
+        let mut previous = "";
         replace_words(text, |word| {
             let Some(place) = text.substr_range(word) else { return false };
-            let is_quote = self == Self::Possible
-                || word.contains(char::is_numeric)
-                    && (ends_with_prefix(&text[..place.start]) || nouns.is_label(label));
-            if word.parse::<f64>().is_err() {
-                label = &text[place];
-            }
-            is_selected(word, is_quote)
+            let before = &text[..place.start];
+            let has_prefix = before.ends_with('#')
+                || before.strip_suffix('-').is_some_and(|stem| stem.ends_with(char::is_alphabetic));
+            let label = if word.parse::<u64>().is_err() {
+                Label::None
+            } else if has_prefix {
+                Label::Prefix
+            } else if before.ends_with(['/', '-']) && !previous.is_empty()
+                || self.announce(previous)
+            {
+                Label::Name
+            } else {
+                Label::None
+            };
+            previous = &text[place];
+            is_selected(word, label)
         })
     }
 }
 
-/// Whether a text ends as `/orders/`, `#` and `INV-` do. A hyphen by itself is a sign.
-fn ends_with_prefix(text: &str) -> bool {
-    text.ends_with(['/', '#'])
-        || text.strip_suffix('-').is_some_and(|stem| stem.ends_with(char::is_alphanumeric))
+fn ends_with_any(name: &str, list: &str) -> bool {
+    field_name::split(name).last().is_some_and(|word| words::is_among(word, list))
+}
+
+pub(super) fn names_id(name: &str) -> bool {
+    ends_with_any(name, ID_WORDS)
+}
+
+pub(crate) fn may_be_id(name: &str) -> bool {
+    names_id(name) || ends_with_any(name, SERIAL_WORDS)
 }

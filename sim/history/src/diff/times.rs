@@ -49,7 +49,9 @@ pub(super) fn show_moved(own: &mut [Entry], usual: &mut [Entry], run_days: i64) 
     }
     for (side, field, time) in &moved {
         if let Some(cells) = sides[*side][time.entry].fields.get_mut(field) {
-            cells[time.cell].masked = format!("day {}", time.day);
+            let cell = &mut cells[time.cell];
+            let text = if cell.is_time() { "" } else { &cell.masked };
+            cell.masked = format!("{text}day {}", time.day);
         }
     }
     let changed: BTreeSet<_> =

@@ -25,6 +25,8 @@ pub(crate) struct Usual {
     maps: Words,
     /// The plain words of each field in which the runs agree on those.
     words: BTreeMap<String, Words>,
+    /// The fields whose texts quote times on which the runs agree, as in `Your trial ends on 2026-01-31`.
+    dated: Words,
     pub(crate) movable: Words,
     /// `None` if all runs have as many items.
     pub(crate) steady: Option<Steady>,
@@ -52,6 +54,7 @@ impl Usual {
             unknown: precision,
             maps: Words::new(),
             words: BTreeMap::new(),
+            dated: Words::new(),
             movable: Words::new(),
             steady: None,
             has_items: false,
@@ -89,6 +92,13 @@ impl Usual {
                 let is_document = is_table && documents.contains(name.as_str());
                 usual.learn_field(name, &steady, is_document, lesson.noise)
             };
+            let mut values = steady.iter().flatten().flat_map(|item| item.values_of(name));
+            if values.any(|value| value.quoted_day.is_some()) {
+                usual.dated.insert((*name).clone());
+                if !usual.are_alike(&steady, name, &precision, lesson.noise) {
+                    usual.dated.remove(*name);
+                }
+            }
             usual.fields.insert((*name).clone(), precision);
         }
         usual.maps = maps(&names);
@@ -156,6 +166,7 @@ impl Usual {
             }
             _ => values,
         };
+        let is_dated = self.dated.contains(name) && *precision != Precision::Presence;
         let cells = values.iter().map(|read| {
             let day = precision.day(read);
             let masked = match day {
@@ -164,6 +175,7 @@ impl Usual {
                     precision.mask(Sample { read, text: noise.mask(&self.key, &read.timeless) })
                 }
             };
+            let day = if is_dated { day.or(read.quoted_day) } else { day };
             Cell { masked, read: Arc::clone(read), day }
         });
         cells.collect()
@@ -224,6 +236,7 @@ impl Usual {
                 self.fields.get(name).map_or_else(|| further.clone(), |own| own.lowest(further));
             self.set_precision(name, precision);
         }
+        self.dated.retain(|name| other.dated.contains(name));
         self.movable.extend(other.movable.iter().cloned());
     }
 

@@ -3,7 +3,7 @@
 //! They lack what could not be read, what the user ignores, the tables that servers write for themselves, logs and temporary
 //! files, the reads that change something, and the keys that expire before a run has settled.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use super::scope::{Scope, collection_of, collection_of_records};
 use crate::baseline::Baseline;
@@ -34,8 +34,8 @@ pub(super) struct Named {
 pub(super) struct Collections {
     pub(super) all: Vec<Named>,
     pub(super) scope: Scope,
-    /// Those with a key that expires.
-    pub(super) expiring: BTreeSet<Collection>,
+    /// Those with a key that expires, each with the time until which it can be compared.
+    pub(super) expiring: BTreeMap<Collection, u64>,
 }
 
 impl Collections {
@@ -44,8 +44,8 @@ impl Collections {
         baseline: &Baseline,
         is_compared: IsCompared<'_>,
     ) -> Self {
-        let diff = Diff::new(runs[0], runs[1], &baseline.layout, Quotes::Labelled);
-        let mut own = Self { all: Vec::new(), scope: Scope::of(runs), expiring: BTreeSet::new() };
+        let mut diff = Diff::new(runs[0], runs[1], &baseline.layout, Quotes::Labelled);
+        let mut own = Self { all: Vec::new(), scope: Scope::of(runs), expiring: BTreeMap::new() };
         let table = |id: &TableId| diff.replicas(id).into_iter().flatten().next().map(|one| one.1);
         let is_wanted = |id: &TableId| {
             !baseline.housekeeping.contains(id)
@@ -59,7 +59,7 @@ impl Collections {
             }
         }
         if let [Some(state), Some(usual)] = &runs.map(|run| baseline.layout.view(run)) {
-            own.add_records(&diff, runs, [state, usual]);
+            own.add_records(&mut diff, runs, [state, usual]);
         }
         for items in diff.stand_ins() {
             let CollectionKey::StandIn(collection) = items.key.clone() else { continue };
@@ -72,7 +72,7 @@ impl Collections {
         own
     }
 
-    fn add_records(&mut self, diff: &Diff<'_>, runs: [&History; 2], states: [&State; 2]) {
+    fn add_records(&mut self, diff: &mut Diff<'_>, runs: [&History; 2], states: [&State; 2]) {
         for id in states.iter().flat_map(|state| state.collections.keys()) {
             if !diff.shows(states, id) {
                 self.scope.omit(collection_of_records(id));
@@ -87,11 +87,11 @@ impl Collections {
                 Some(run.end_ns.saturating_add(ttl_ns))
             });
             let is_of_queue = id.apart() == Some(Omission::Queue);
-            let expiry_ns = expiries.min();
-            if expiry_ns.is_some() {
-                self.expiring.insert(collection.clone());
-            }
-            if expiry_ns.is_none_or(|ns| ns > runs[0].end_ns + SETTLING_NS) {
+            let until_ns = expiries.min().map(|ns| ns.saturating_sub(SETTLING_NS));
+            self.expiring.extend(until_ns.map(|ns| (collection.clone(), ns)));
+            if until_ns.is_some_and(|ns| ns <= runs[0].end_ns) {
+                self.scope.omit(collection);
+            } else {
                 self.all.push(Named { is_of_queue, ..Named::new(collection, items) });
             }
         }

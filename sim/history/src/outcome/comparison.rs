@@ -39,8 +39,10 @@ pub(crate) struct Found {
     /// Only those that differ.
     collections: BTreeMap<Collection, Counts>,
     scope: Scope,
-    /// The collections with a key that expires.
-    expiring: BTreeSet<Collection>,
+    /// The time of the run.
+    at_ns: u64,
+    /// See [`Collections::expiring`].
+    expiring: BTreeMap<Collection, u64>,
     /// Those with an item that has a declared state. A job may change it in skipped time.
     declared: BTreeSet<Collection>,
     /// The items whose differences such a state may explain, although no owner shows that.
@@ -83,8 +85,10 @@ impl Found {
         open.extend(later.filter(|collection| has_late_write(collection)));
         for collection in open {
             let early = self.collections.get(collection).unwrap_or(&none);
-            let is_comparable =
-                |late: &&Self| late.scope.covers(collection) && !self.expiring.contains(collection);
+            let is_comparable = |late: &&Self| {
+                late.scope.covers(collection)
+                    && self.expiring.get(collection).is_none_or(|until_ns| late.at_ns < *until_ns)
+            };
             let counts = late.filter(is_comparable).map(|late| late.collections.get(collection));
             for (difference, count) in counts.unwrap_or(Some(early)).into_iter().flatten() {
                 let is_new = matches!(difference.change, Change::Extra | Change::New);
@@ -98,11 +102,6 @@ impl Found {
             }
         }
         differences
-    }
-
-    /// Leaves out what may have expired, for a run that was first compared after the look-ahead.
-    pub(crate) fn remove_expiring(&mut self) {
-        self.collections.retain(|collection, _| !self.expiring.contains(collection));
     }
 }
 
@@ -180,7 +179,7 @@ impl<'a> Comparer<'a> {
     ) -> Found {
         let Collections { mut all, scope, expiring } =
             Collections::of([run, reference], self.baseline, self.is_compared);
-        let mut found = Found { scope, expiring, ..Found::default() };
+        let mut found = Found { scope, at_ns: run.end_ns, expiring, ..Found::default() };
         for Named { collection, items, .. } in &mut all {
             let Some(outlines) = drift.unpaired.get(collection) else { continue };
             for entries in [&mut items.own, &mut items.usual] {

@@ -112,7 +112,8 @@ fn a_gap_among_the_ids_excuses_only_ids() {
 fn a_time_differs_only_if_faults_cannot_explain_it_in_any_store() {
     let as_row = |time: &str| tables(&format!("plan: value, {time}"));
     let as_key = |time: &str| with_keys(vec![key("plan", time)]);
-    for with in [&as_row as &dyn Fn(&str) -> History, &as_key] {
+    let in_text = |time: &str| as_key(&format!("Your trial ends on {time}."));
+    for with in [&as_row as &dyn Fn(&str) -> History, &as_key, &in_text] {
         let usual = baseline(["2026-01-31T00:00:01", "2026-01-31T00:02:10"].map(with));
         let outcome = |time| words(compare(&with(time), &usual).differences());
         assert_eq!(outcome("2026-02-01T09:00:00"), "");
@@ -169,8 +170,32 @@ fn after_a_gap_only_a_number_with_a_label_is_taken_for_an_id() {
         ("paid#2", "paid#1", ""),
         ("refunded:1000", "refunded:500", "notes.text Replaced"),
         ("seats:2", "seats:1", "notes.text Replaced"),
+        ("order:2400", "order:1200", "notes.text Replaced"),
+        ("order:2:2400", "order:1:1200", "notes.text Replaced"),
+        (r#"{"order":2}"#, r#"{"order":1}"#, ""),
+        (r#"{"seats":2}"#, r#"{"seats":1}"#, "notes.text.seats Higher"),
     ] {
         assert_eq!(outcome(&with(2, own), [&with(1, usual); 2]), expected, "{own}");
+    }
+}
+
+#[test]
+fn a_stand_in_may_get_another_id_only_after_a_gap() {
+    let with = |order: u8, field: &str, number: u8| {
+        run(&[&format!("orders: id, {order}")], |script| {
+            script.call("web", &format!(r#"POST /tickets {{"{field}":{number}}}"#), Link::Works);
+        })
+    };
+    for (order, field, is_equal) in [
+        (2, "order", true),
+        (2, "order_id", true),
+        (2, "order_number", true),
+        (2, "seat_number", false),
+        (2, "quantity", false),
+        (1, "customer_id", false),
+    ] {
+        let usual = baseline([(); 2].map(|()| with(1, field, 1)));
+        assert_eq!(compare(&with(order, field, 2), &usual).is_empty(), is_equal, "{field}");
     }
 }
 
@@ -343,9 +368,20 @@ fn a_key_that_expires_counts_if_it_outlasts_the_run() {
         let usual = baseline([with("1"), with("1")]);
         let found = compare(&with("2"), &usual);
         assert_eq!(words(found.differences()), expected);
-        let expired = compare(&with_keys(Vec::new()), &usual);
-        assert_eq!(words(found.after(Some(&expired), |_| false)), expected);
+        let mut expired = with_keys(Vec::new());
+        expired.end_ns += ttl_ms * 1_000_000;
+        assert_eq!(words(found.after(Some(&compare(&expired, &usual)), |_| false)), expected);
     }
+}
+
+#[test]
+fn a_key_that_has_not_yet_expired_is_compared_after_a_late_write() {
+    let with = |state| with_keys(vec![key("order:7", state).expiring(30 * 86_400_000)]);
+    let usual = baseline([with("paid"), with("paid")]);
+    let mut late = with("cancelled");
+    late.end_ns += 3_600_000_000_000;
+    let found = compare(&with("paid"), &usual).after(Some(&compare(&late, &usual)), |_| true);
+    assert_eq!(words(found), "order:*.value Replaced cancelled paid");
 }
 
 #[test]

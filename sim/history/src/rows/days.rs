@@ -29,3 +29,8 @@ pub(crate) fn are_near(day: Date, other: Date) -> bool {
 pub(crate) fn day_number(day: Date) -> i64 {
     day.duration_since(Date::constant(1970, 1, 1)).as_hours() / 24
 }
+
+/// The number of the day of a Unix time.
+pub(crate) fn day_at(time_s: i64) -> i64 {
+    time_s.div_euclid(86_400)
+}

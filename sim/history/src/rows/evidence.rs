@@ -168,7 +168,7 @@ impl Rows<'_> {
             let cell = entry.cells(&column.name).first()?;
             if cell.read.text.len() == DATE_BYTES && date_of(&cell.read.text).is_some() {
                 Some(cell.read.text.clone())
-            } else if cell.day.is_some() {
+            } else if cell.is_time() {
                 Some(MASK.into())
             } else {
                 self.value(entry, &column.name)

@@ -10,7 +10,8 @@ use super::leaves::Leaf;
 use super::queues;
 use super::record::{Omission, PRESENCE, Record, Source};
 use crate::changes::{FileLog, KeyLog};
-use crate::comparison::{hide_replicas, mask_times, unix_s};
+use crate::comparison::{hide_replicas, latest_time_s, mask_times, unix_s};
+use crate::rows::days::day_at;
 use crate::text::ASSUMED_STATES;
 
 /// The name of a collection in any run of a workload.
@@ -54,6 +55,8 @@ pub struct Value {
     pub(crate) timeless: String,
     /// The time that it is, if it is nothing else.
     pub(crate) time_s: Option<i64>,
+    /// The number of the latest day within its text, unless it is a time or a document.
+    pub(crate) quoted_day: Option<i64>,
     /// Whether it says that some work has failed for good, or waits for a person.
     pub(crate) is_failure: bool,
     /// Whether the user has declared that.
@@ -65,8 +68,10 @@ impl Value {
     pub(crate) fn new(record: &Arc<str>, text: String, now_s: i64, replicas: &[String]) -> Self {
         let timeless = mask_times(&hide_replicas(&text, replicas), now_s);
         let time_s = if timeless == "*" { unix_s(&text) } else { None };
+        let is_prose = timeless != "*" && timeless != text && !text.starts_with(['{', '[']);
+        let quoted_day = if is_prose { latest_time_s(&text, now_s).map(day_at) } else { None };
         let record = Arc::clone(record);
-        Self { record, text, timeless, time_s, is_failure: false, is_declared: false }
+        Self { record, text, timeless, time_s, quoted_day, is_failure: false, is_declared: false }
     }
 
     pub(crate) fn is_empty(&self) -> bool {

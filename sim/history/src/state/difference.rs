@@ -49,7 +49,7 @@ pub(crate) fn differences(runs: [&History; 2], layout: &Layout, drawn: &[f64]) -
     let [Some(own), Some(usual)] = &runs.map(|run| layout.view(run)) else { return Vec::new() };
     let states = [&**own, &**usual];
     let mut all = Vec::new();
-    let diff = Diff::new(runs[0], runs[1], layout, Quotes::Possible);
+    let mut diff = Diff::new(runs[0], runs[1], layout, Quotes::Possible);
     for records in diff.records(states) {
         let CollectionKey::Records(id) = &records.key else { continue };
         if id.apart().is_some() || !layout.has_fixed_records(id) {

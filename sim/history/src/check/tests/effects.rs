@@ -7,6 +7,7 @@ use holdover_standin::Fate;
 use super::{Literal, final_verdict, has_own_seed, stand_in_driver, verdict, with_row};
 use crate::History;
 use crate::check::{DefaultRule, Driver, Moment, Setup, Stage, Visibility};
+use crate::rules::Doubt;
 use crate::testing::Link::{self, LosesRequest, LosesResponse, Works};
 use crate::testing::{history, run};
 
@@ -168,17 +169,11 @@ fn an_overdue_effect_still_needs_its_record() {
 
 #[test]
 fn only_a_difference_at_its_own_stand_in_shows_a_doubtful_repetition() {
-    let searches = |links: &[Link]| {
-        Arc::new(history(&[], |script| {
-            for link in links {
-                script.call("web", r#"POST /search {"item":"mug"}"#, *link);
-            }
-        }))
-    };
-    let twice = searches(&[LosesResponse, Works]);
-    let run = &Literal::new(&searches(&[Works]), &[&twice]);
-    let mut driver = stand_in_driver();
-    assert_eq!(verdict(&mut driver, Stage::Effects, run), "asks: effect-once");
-    let shown: Vec<_> = driver.doubts().map(|anomaly| anomaly.visibility(run)).collect();
-    assert_eq!(shown, [Visibility::Partial("api".into())]);
+    let run = &Literal::new(&paid(), &[&order(&[LosesResponse, Works], Some("paid"))]);
+    let mut anomaly = stand_in_driver().check(Stage::Effects, run).unwrap().unwrap();
+    anomaly.doubt = Some(Doubt::Rows);
+    assert_eq!(anomaly.visibility(run), Visibility::Partial("api".into()));
+    // An outcome does not count the requests that may have no effect.
+    anomaly.doubt = Some(Doubt::NoEffect);
+    assert_eq!(anomaly.visibility(run), Visibility::None);
 }

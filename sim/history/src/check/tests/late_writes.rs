@@ -42,3 +42,28 @@ fn a_late_write_is_an_outcome_unless_it_changes_nothing_or_time_alone_makes_it()
     assert_eq!(outcome_count(&promoted("silver", Some(PROMOTE)), &usual), 0);
     assert_eq!(outcome_count(&doubled, &doubled), 0);
 }
+
+#[test]
+fn a_timer_hides_no_other_late_request_to_its_route() {
+    const REPORT: &str = r#"POST /messages {"to":"boss"}"#;
+    let with = |late: &[&str]| {
+        Arc::new(run(&[], |script| {
+            script.request("POST /orders", Link::Works, |_| "");
+            for request in late {
+                script.wait(3_600);
+                script.call("web", request, Link::Works);
+            }
+        }))
+    };
+    let (usual, lasting) = (with(&[]), with(&[REPORT]));
+    let outcome_count = |late: &[&str]| {
+        let is_long = |reference: Reference<'_>| {
+            matches!(reference, Reference::Lasting | Reference::Prolonged)
+        };
+        let run = &Literal::new(&usual, &[&with(late)]).with_reference(is_long, Some(&lasting));
+        let settled = Some(Arc::clone(&usual));
+        Ending { run, settled, has_looked_ahead: true, race: None }.outcomes().len()
+    };
+    assert_eq!(outcome_count(&[REPORT]), 0);
+    assert_eq!(outcome_count(&[REPORT, r#"POST /messages {"to":"ann"}"#]), 1);
+}

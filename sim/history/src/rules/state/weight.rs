@@ -9,7 +9,8 @@ use holdover_standin::words;
 use super::{Circumstances, StateBreach, StateViolation, repetition};
 use crate::baseline::Baseline;
 use crate::comparison::replace_words;
-use crate::diff::gaps::{is_chosen, may_be_id};
+use crate::diff::gaps::is_chosen;
+use crate::diff::quotes::may_be_id;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::suggests_log;
@@ -149,13 +150,15 @@ impl Scale<'_> {
         })
     }
 
-    /// Whether a key that was written as often as usual has the id to which a gap has moved a row.
-    fn may_quote_row(&self, field: &FieldDifference) -> bool {
+    /// Whether an answer, or a key that was written as often as usual, has the id to which a gap has moved a row.
+    fn may_quote_row(&self, id: &CollectionId, field: &FieldDifference) -> bool {
         let write_count = |history: &History, values: &[Value]| -> usize {
             values.iter().map(|value| history.writers_of_key(&value.record).len()).sum()
         };
         let count = write_count(self.run, &field.own);
-        field.has_moved_ids && count > 0 && count == write_count(self.reference, &field.usual)
+        field.has_moved_ids
+            && (id.source == Source::Read
+                || count > 0 && count == write_count(self.reference, &field.usual))
     }
 
     /// The weight of a field, in a collection that has lost or changed some value.
@@ -180,7 +183,7 @@ impl Scale<'_> {
                 && is_changed
                 && !is_chosen(field, self.run)
                 && field.values().all(|value| !value.is_empty()),
-            self.may_quote_row(field),
+            self.may_quote_row(id, field),
             // The references do not show whether it is random.
             is_changed
                 && !is_amount

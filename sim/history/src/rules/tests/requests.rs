@@ -49,8 +49,8 @@ fn the_next_request_shows_which_test_has_sent_one_of_two_equal_requests() {
     };
     const DRAFT: (&str, Link) = ("POST /drafts", Works);
     const LOST: (&str, Link) = ("POST /drafts", LosesRequest);
-    const DISCARD: (&str, Link) = ("POST /discard", Works);
-    const ISSUE: (&str, Link) = ("POST /issue", Works);
+    const DISCARD: (&str, Link) = ("POST /actions discard", Works);
+    const ISSUE: (&str, Link) = ("POST /actions issue", Works);
     let baseline = baseline(&[], send(&[DRAFT, DISCARD, DRAFT, ISSUE]));
     let denied = |steps| -> Vec<_> {
         let alignment = Alignment::of(&history(&[], send(steps)), &baseline.runs[0], &baseline);

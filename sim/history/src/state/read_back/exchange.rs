@@ -1,12 +1,13 @@
 //! The requests of the clients, and which of two runs correspond.
 
+use std::cell::LazyCell;
 use std::sync::Arc;
 
 use holdover_standin::words;
 use holdover_wire::Request;
 
 use super::message::Message;
-use crate::text::Words;
+use crate::text::{Words, has_digit};
 
 /// An HTTP/1 request of a client to a server, with its credentials in clear.
 #[derive(Clone)]
@@ -42,6 +43,13 @@ impl Exchange {
             && self.request.body == other.request.body
     }
 
+    /// The number of words that only one of two requests has, apart from ids. `None` unless they share their site.
+    fn distance(&self, other: &Self) -> Option<usize> {
+        self.shares_site(other).then(|| {
+            (&self.words() ^ &other.words()).iter().filter(|word| !has_digit(word)).count()
+        })
+    }
+
     fn words(&self) -> Words {
         let body = String::from_utf8_lossy(&self.request.body);
         words::tokens(&self.request.head.target)
@@ -70,13 +78,17 @@ pub(super) fn counterparts(model: &[Exchange], own: &[Exchange]) -> Vec<Option<u
             .filter(|at| found[*at].is_none() && model[*at].shares_site(write))
             .collect();
         // The next test may start with the request at which the last one has failed. Only what follows shows that.
-        let continues_alike = |at: usize| {
-            next_other_write(own, index)
-                .zip(next_other_write(model, at))
-                .is_some_and(|(own, usual)| own.shares_site(usual))
+        let next = LazyCell::new(|| next_other_write(own, index));
+        let distance = |at: usize| {
+            let both = next.zip(next_other_write(model, at));
+            both.and_then(|(own, usual)| own.distance(usual)).unwrap_or(usize::MAX)
         };
         let starts_anew = |at: usize| {
-            !write.is_retry && !continues_alike(at) && free.iter().copied().any(continues_alike)
+            if write.is_retry || next.is_none() {
+                return false;
+            }
+            let own = distance(at);
+            own > 0 && free.iter().any(|other| distance(*other) < own)
         };
         let repeated = found.iter_mut().enumerate().find_map(|(at, first)| {
             first.as_mut().filter(|first| is_first_attempt(**first) && !starts_anew(at))
