@@ -63,6 +63,17 @@ impl WriteKinds {
         with_statement(run, model).filter(|write| self.kind(write) == kind).count()
     }
 
+    /// For a caller that asks about each of many writes, as a bulk import has.
+    pub(crate) fn tally<'a>(&'a self, run: &'a History) -> Tally<'a> {
+        let mut tally =
+            Tally { kinds: self, by_kind: BTreeMap::new(), by_statement: BTreeMap::new() };
+        for write in &run.row_writes {
+            tally.by_kind.entry(self.kind(write)).or_default().add(write);
+            tally.by_statement.entry((&write.label, &write.shape)).or_default().add(write);
+        }
+        tally
+    }
+
     pub(crate) fn last_of_each<'a>(
         &self,
         writes: impl Iterator<Item = &'a RowWrite>,
@@ -87,9 +98,40 @@ impl WriteKinds {
     }
 }
 
-/// The number of a run's writes that have this one's statement, whatever their values.
-pub(crate) fn statement_count(run: &History, model: &RowWrite) -> usize {
-    with_statement(run, model).count()
+/// The counts of one run's writes.
+pub(crate) struct Tally<'a> {
+    kinds: &'a WriteKinds,
+    by_kind: BTreeMap<Kind, Parts<'a>>,
+    by_statement: BTreeMap<(&'a str, &'a str), Parts<'a>>,
+}
+
+impl Tally<'_> {
+    /// See [`WriteKinds::count`].
+    pub(crate) fn count(&self, model: &RowWrite) -> usize {
+        self.by_kind.get(&self.kinds.kind(model)).map_or(0, |parts| parts.count(model))
+    }
+
+    /// The number of writes that have this one's statement, whatever their values.
+    pub(crate) fn statement_count(&self, model: &RowWrite) -> usize {
+        let parts = self.by_statement.get(&(&*model.label, &*model.shape));
+        parts.map_or(0, |parts| parts.count(model))
+    }
+}
+
+/// The writes of one statement, as the first and the number of those that [`RowWrite::is_same_part_as`] treats alike.
+#[derive(Default)]
+struct Parts<'a>(BTreeMap<(&'a str, bool, bool), (&'a RowWrite, usize)>);
+
+impl<'a> Parts<'a> {
+    fn add(&mut self, write: &'a RowWrite) {
+        let part = (&*write.table, write.changes.is_empty(), write.is_secondary);
+        self.0.entry(part).or_insert((write, 0)).1 += 1;
+    }
+
+    fn count(&self, model: &RowWrite) -> usize {
+        let alike = self.0.values().filter(|(first, _)| first.is_same_part_as(model));
+        alike.map(|(_, count)| count).sum()
+    }
 }
 
 pub(crate) fn with_statement<'a>(

@@ -13,6 +13,7 @@ use crate::baseline::Baseline;
 use crate::diff::entry::MASK;
 use crate::history::History;
 use crate::rows::id_of;
+use crate::rows::kinds::Tally;
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, kinds};
 use crate::rules::attempts;
 use crate::rules::inputs::ChangedInputs;
@@ -31,6 +32,9 @@ pub(super) struct Comparison<'a, 'b> {
     pub(super) inputs: ChangedInputs,
     /// The order of its webhooks, beside that in `bounds.most`.
     pub(super) order: Order,
+    /// The counts of its writes, and of those in `bounds.most`.
+    pub(super) own_writes: Tally<'b>,
+    pub(super) most_writes: Tally<'b>,
 }
 
 impl<'a> Comparison<'a, '_> {
@@ -72,9 +76,8 @@ impl<'a> Comparison<'a, '_> {
     /// How many times more the run has made a write of the reference. The write to a file shows only the columns that
     /// have changed, so its repetition may show just a number that it adds to.
     fn repetitions(&self, write: &RowWrite, table: &TableDifference) -> usize {
-        let kinds = &self.baseline.write_kinds;
         let most = self.bounds.most;
-        let whole = kinds.count(self.run, write).saturating_sub(kinds.count(most, write));
+        let whole = self.own_writes.count(write).saturating_sub(self.most_writes.count(write));
         let numbers = table
             .rows
             .iter()
@@ -145,7 +148,7 @@ impl<'a> Comparison<'a, '_> {
     fn has_only_other_order(&self, table: &TableDifference) -> bool {
         let Self { run, bounds: Bounds { most, .. }, .. } = *self;
         let is_usual = |write: &RowWrite| {
-            kinds::statement_count(run, write) == kinds::statement_count(most, write)
+            self.own_writes.statement_count(write) == self.most_writes.statement_count(write)
         };
         self.order == Order::Independent
             && kinds::writes_to(most, table).all(is_usual)
@@ -282,7 +285,7 @@ impl<'a> Comparison<'a, '_> {
             is_resent: &|row| self.is_resent(row, table, repeated),
             names_delivery: &|row, column| self.names_delivery(row, column, table),
             has_new_statement: kinds::writes_to(run, table)
-                .any(|write| kinds::statement_count(most, write) == 0),
+                .any(|write| self.most_writes.statement_count(write) == 0),
             has_copy,
             is_reordered: self.order == Order::Changed,
             is_learned: &|column, usual| {

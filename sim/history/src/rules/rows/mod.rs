@@ -198,12 +198,13 @@ pub(crate) fn is_written_since(table: &TableDifference, run: &History, since_ns:
 /// Whether a run has made a write after some time that fault-free runs make a fixed number of times, and at least once.
 pub(crate) fn has_late_repetition(run: &History, since_ns: u64, baseline: &Baseline) -> bool {
     let kinds = &baseline.write_kinds;
-    let mut late = run.row_writes.iter().filter(|write| write.at_ns >= since_ns);
-    late.any(|write| {
-        kinds.is_steady(write)
-            && baseline.runs.first().is_some_and(|usual| kinds.count(usual, write) > 0)
-            && kinds.count(run, write) > 1
-    })
+    let Some(usual) = baseline.runs.first() else { return false };
+    let mut late = run.row_writes.iter().filter(|write| write.at_ns >= since_ns).peekable();
+    if late.peek().is_none() {
+        return false;
+    }
+    let (own, usual) = (kinds.tally(run), kinds.tally(usual));
+    late.any(|write| kinds.is_steady(write) && usual.count(write) > 0 && own.count(write) > 1)
 }
 
 /// Compares the tables that are `selected`. `None` unless the rows of all runs were read.
@@ -226,8 +227,18 @@ pub fn judge(
     let new_names = &baseline.write_kinds.new_names(run);
     let order = order::of(run, bounds.most);
     let inputs = ChangedInputs::of(run, bounds.most);
-    let comparison =
-        Comparison { run, bounds, baseline, claims: &claims, new_names, inputs, order };
+    let [own_writes, most_writes] = [run, bounds.most].map(|one| baseline.write_kinds.tally(one));
+    let comparison = Comparison {
+        run,
+        bounds,
+        baseline,
+        claims: &claims,
+        new_names,
+        inputs,
+        order,
+        own_writes,
+        most_writes,
+    };
     let owed = match bounds.least {
         Some(least) => comparison.beyond_both(&against_most, against(least)?, least),
         None => against_most.clone(),

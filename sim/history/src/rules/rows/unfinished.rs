@@ -23,11 +23,12 @@ impl<'a> Comparison<'a, '_> {
         tables: &[TableDifference],
     ) -> Vec<&'a RowWrite> {
         let kinds = &self.baseline.write_kinds;
+        let (own, usual) = (&self.own_writes, kinds.tally(reference));
         let mut lacking = Vec::new();
         for table in tables {
             // A late job may write newer values with the same statement, and those are then right.
             let is_needed = |write: &RowWrite| {
-                kinds::statement_count(self.run, write) < kinds::statement_count(reference, write)
+                own.statement_count(write) < usual.statement_count(write)
                     || table
                         .rows
                         .iter()
@@ -37,7 +38,7 @@ impl<'a> Comparison<'a, '_> {
             let writes = kinds::writes_to(reference, table).filter(|write| {
                 write.writer.kind == HostKind::Server
                     && kinds.is_steady(write)
-                    && kinds.count(self.run, write) < kinds.count(reference, write)
+                    && own.count(write) < usual.count(write)
                     && is_needed(write)
                     && !kinds::is_within_wider_writes(write, [self.run, reference])
                     && !self.is_made_by_another(write, table, reference)
@@ -140,10 +141,9 @@ impl<'a> Comparison<'a, '_> {
         table: &TableDifference,
         reference: &History,
     ) -> bool {
-        let kinds = &self.baseline.write_kinds;
+        let usual = self.baseline.write_kinds.tally(reference);
         let mut later = kinds::writes_to(reference, table).filter(|write| {
-            write.at_ns > lacking.at_ns
-                && kinds.count(self.run, write) >= kinds.count(reference, write)
+            write.at_ns > lacking.at_ns && self.own_writes.count(write) >= usual.count(write)
         });
         later.any(|write| {
             table.rows.iter().all(|row| {
