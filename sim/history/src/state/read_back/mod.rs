@@ -133,7 +133,7 @@ impl Model {
                 renaming.learn(usual, &own[*index]);
             }
         }
-        renaming.avoid_taken_ids(&self.exchanges, own);
+        renaming.swap_taken_ids(&self.exchanges);
         let mut reads = Vec::new();
         for record in &self.reads {
             let mut read = Read {

@@ -1,6 +1,5 @@
 //! Gives a read the ids and credentials that its client would send now.
 
-use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_standin::words;
@@ -42,23 +41,25 @@ impl Renaming {
         }
     }
 
-    /// Moves aside each id of the `model` that the run has never got, if the run has given that id to another object.
+    /// Renames each id of the `model` that the run has never got, if another object has that id there.
     ///
-    /// For example, the first of two invoices is 2 after a rollback, and the second was never sent. A read of the second
-    /// then asks for 3, which it would have got.
-    pub(super) fn avoid_taken_ids(&mut self, model: &[Exchange], own: &[Exchange]) {
-        let mut taken = BTreeMap::<String, BTreeSet<u64>>::new();
-        for (owner, id) in Self::serial_ids(own) {
-            taken.entry(owner).or_default().extend(id.parse::<u64>());
+    /// For example, the first of two invoices is 2 after a retry, and the second was never sent. Its read then takes the
+    /// 1 that is left over, which finds an invoice only if the first attempt has stored one.
+    pub(super) fn swap_taken_ids(&mut self, model: &[Exchange]) {
+        let mut sources = BTreeMap::new();
+        for ((owner, usual), own) in &self.serial {
+            sources.insert((owner.clone(), own.clone()), usual.clone());
         }
-        for (owner, id) in Self::serial_ids(model) {
-            let Some(taken) = taken.get_mut(&owner) else { continue };
-            if id.parse().is_ok_and(|number| taken.contains(&number))
-                && let Entry::Vacant(place) = self.serial.entry((owner, id))
-            {
-                let next = taken.last().map_or(0, |last| last.saturating_add(1));
-                taken.insert(next);
-                place.insert(next.to_string());
+        for key in Self::serial_ids(model) {
+            if self.serial.contains_key(&key) {
+                continue;
+            }
+            let mut free = key.clone();
+            while let Some(usual) = sources.remove(&free) {
+                free.1 = usual;
+            }
+            if free != key {
+                self.serial.insert(key, free.1);
             }
         }
     }

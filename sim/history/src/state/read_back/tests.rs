@@ -93,9 +93,9 @@ fn an_equal_request_of_the_next_test_is_no_retry() {
     ];
     assert_eq!(lines(&model, &next_test), ["GET /drafts/3", "GET /drafts/2"]);
     let only_retry = [lost.clone(), Exchange { is_retry: true, ..create(2) }];
-    assert_eq!(lines(&model, &only_retry), ["GET /drafts/2", "GET /drafts/3"]);
+    assert_eq!(lines(&model, &only_retry), ["GET /drafts/2", "GET /drafts/1"]);
     let twice = [create(1), Exchange { is_retry: true, ..create(2) }];
-    assert_eq!(lines(&model, &twice), ["GET /drafts/1", "GET /drafts/3"]);
+    assert_eq!(lines(&model, &twice), ["GET /drafts/1", "GET /drafts/2"]);
     let same_test = [lost, create(5), on("GET /drafts/5"), on("DELETE /drafts/5"), create(6)];
     assert_eq!(lines(&model, &same_test), ["GET /drafts/5", "GET /drafts/6"]);
 }
