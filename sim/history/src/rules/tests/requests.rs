@@ -40,6 +40,10 @@ fn requests_match_by_their_values() {
 
 #[test]
 fn the_next_request_shows_which_test_has_sent_one_of_two_equal_requests() {
+    const DRAFT: (&str, Link) = ("POST /drafts", Works);
+    const LOST: (&str, Link) = ("POST /drafts", LosesRequest);
+    const DISCARD: (&str, Link) = ("POST /actions discard", Works);
+    const ISSUE: (&str, Link) = ("POST /actions issue", Works);
     let send = |steps: &'static [(&str, Link)]| {
         move |script: &mut Script| {
             for (request, link) in steps {
@@ -47,10 +51,6 @@ fn the_next_request_shows_which_test_has_sent_one_of_two_equal_requests() {
             }
         }
     };
-    const DRAFT: (&str, Link) = ("POST /drafts", Works);
-    const LOST: (&str, Link) = ("POST /drafts", LosesRequest);
-    const DISCARD: (&str, Link) = ("POST /actions discard", Works);
-    const ISSUE: (&str, Link) = ("POST /actions issue", Works);
     let baseline = baseline(&[], send(&[DRAFT, DISCARD, DRAFT, ISSUE]));
     let denied = |steps| -> Vec<_> {
         let alignment = Alignment::of(&history(&[], send(steps)), &baseline.runs[0], &baseline);
