@@ -38,7 +38,7 @@ impl Snapshot {
         Self { has_failed: true, ..Self::of(format!("error: {why}").into()) }
     }
 
-    fn of(content: Value) -> Self {
+    pub(crate) fn of(content: Value) -> Self {
         let text = match &content {
             // Python prints a list of records on one line.
             Value::String(prose) => {

@@ -236,6 +236,12 @@ pub(crate) fn row_key(table: &Table, row: &Row) -> String {
     cells.filter_map(|(_, text)| text.as_deref()).collect::<Vec<_>>().join(", ")
 }
 
+/// That of the row which a change has written. Empty if its table has no primary key.
+pub(crate) fn changed_row_key(table: &Table, change: &StoreChange) -> String {
+    let key = table.columns.iter().filter_map(|column| change.item.primary_key().get(&column.name));
+    key.flatten().map(String::as_str).collect::<Vec<_>>().join(", ")
+}
+
 pub(crate) fn table_of<'a>(change: &StoreChange, run: &'a History) -> Option<&'a Table> {
     let mut tables = run.tables.iter().flatten();
     tables.find(|table| table.role == change.store && table.path == *change.collection)

@@ -18,6 +18,8 @@ TOOL = {
     "inputSchema": SCHEMA,
     "annotations": {"idempotentHint": True},
 }
+READER = {"name": "list_jobs", "inputSchema": {"type": "object"}, "annotations": {"readOnlyHint": True}}
+TOOLS = [TOOL, READER] if MODE == "shows-attempts" else [TOOL]
 JSON = {"Content-Type": "application/json"}
 jobs: dict[str, dict] = {}
 lease = {"epoch": 0, "until": 0.0}
@@ -27,6 +29,7 @@ def handle(path, body):
     waiting = [job for job in jobs.values() if not job.get("done")]
     if path == "/claim" and waiting and lease["until"] < time.monotonic():
         lease.update(epoch=lease["epoch"] + 1, until=time.monotonic() + 5)
+        waiting[0]["attempts"] = waiting[0].get("attempts", 0) + 1
         return waiting[0] | {"epoch": lease["epoch"]}
     if path in ("/finish", "/fail") and body["epoch"] == lease["epoch"]:
         jobs[body["upstream"]]["done"] = True
@@ -35,11 +38,14 @@ def handle(path, body):
         jobs.clear()
     if path != "/mcp":
         return None
-    if body["method"] == "tools/call":
+    content = []
+    if body["method"] == "tools/call" and body["params"]["name"] == "list_jobs":
+        content = [{"type": "text", "text": json.dumps(list(jobs.values()))}]
+    elif body["method"] == "tools/call":
         jobs.setdefault(
             body["params"]["arguments"]["upstream"], body["params"]["arguments"]
         )
-    result = {"tools": [TOOL]} if body["method"] == "tools/list" else {"content": []}
+    result = {"tools": TOOLS} if body["method"] == "tools/list" else {"content": content}
     return {"jsonrpc": "2.0", "id": body.get("id"), "result": result}
 
 

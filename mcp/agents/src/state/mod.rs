@@ -3,6 +3,7 @@
 mod call_log;
 pub(crate) mod outside;
 pub(crate) mod outside_reference;
+mod reads;
 pub(crate) mod reference;
 mod search;
 
@@ -33,8 +34,9 @@ use crate::snapshot::Snapshot;
 use crate::survey::Survey;
 use crate::tool::Tool;
 use call_log::{CallLog, Entry};
+use reads::{Agreement, Difference};
 use reference::{References, Step};
-use search::{Difference, Explanation, Search};
+use search::{Explanation, Search};
 
 /// A read as the reference runs make it, and as this run did.
 struct Read {
@@ -250,7 +252,13 @@ impl Judge for StateCheck {
             format!("The result of {tool}{arguments} {diff}")
         };
         let (result, is_compared) = match explanation {
-            Explanation::Permitted(is_compared) => (Ok(()), is_compared),
+            Explanation::Permitted(Agreement { is_compared, doubt }) => {
+                self.doubt = doubt.map(|difference| {
+                    let tool = &reads[difference.read].sent.tool;
+                    self.complaint(Doubt::Rows, tool, evidence(&difference))
+                });
+                (Ok(()), is_compared)
+            }
             Explanation::Unknown(obstacle, difference) => {
                 let (tool, explanation) = match &difference {
                     Some(difference) => (&*reads[difference.read].sent.tool, evidence(difference)),

@@ -7,13 +7,12 @@ use std::sync::Arc;
 
 use holdover::fault::ClockRange;
 use holdover_engine::world::Pulse;
-use holdover_harness::rule::Reference;
 
 use super::call_log::CallLog;
-use super::reference::{self, References, SAMPLES, Step};
+use super::reads::{self, Agreement, Difference};
+use super::reference::{References, SAMPLES, Step};
 use crate::placeholder::CallId;
 use crate::snapshot::Snapshot;
-use crate::words;
 
 /// The number of reference runs that one search may use. Cached ones count too, so that the verdict
 /// does not depend on earlier runs.
@@ -31,17 +30,9 @@ const OPTIONAL_MAX: usize = 8;
 /// A sequence of indices into the log.
 type Sequence = Vec<usize>;
 
-/// A read whose result differs from that of the likeliest sequence.
-#[derive(Clone, PartialEq)]
-pub(super) struct Difference {
-    pub(super) read: usize,
-    pub(super) expected: String,
-    pub(super) diff: String,
-}
-
 pub(super) enum Explanation {
-    /// A permitted sequence produces the state. The flag says whether any value was compared.
-    Permitted(bool),
+    /// A permitted sequence produces the state.
+    Permitted(Agreement),
     /// The state needs a further copy of each of these calls.
     Repeated(Vec<usize>, Difference),
     /// No sequence produces the state.
@@ -87,13 +78,29 @@ impl Search<'_> {
     pub(super) fn explain(&mut self) -> Explanation {
         let (permitted, is_complete) = self.permitted();
         let likeliest = permitted.first().ok_or(TOO_MANY_ORDERS);
-        match likeliest.and_then(|(_, sequence)| self.compare(sequence, self.observed)) {
+        let compared = likeliest.and_then(|(_, sequence)| self.compare(sequence, self.observed));
+        let explanation = match compared {
             Err(obstacle) => Explanation::Unknown(obstacle, None),
-            Ok(Ok(is_compared)) => Explanation::Permitted(is_compared),
+            Ok(Ok(agreement)) => Explanation::Permitted(agreement),
             Ok(Err(difference)) => self
                 .search(&permitted, is_complete, difference.clone())
                 .unwrap_or_else(|obstacle| Explanation::Unknown(obstacle, Some(difference))),
+        };
+        if let Explanation::Permitted(Agreement { doubt: Some(_), .. }) = explanation {
+            for (_, sequence) in &permitted {
+                if let Ok(Ok(agreement)) = self.compare(sequence, self.observed)
+                    && agreement.doubt.is_none()
+                {
+                    return Explanation::Permitted(agreement);
+                }
+            }
         }
+        explanation
+    }
+
+    /// Whether a sequence produces the observed state, with at least one value that was compared.
+    fn produces_state(&mut self, sequence: &[usize]) -> Result<bool, Obstacle> {
+        Ok(self.compare(sequence, self.observed)?.is_ok_and(|agreement| agreement.is_compared))
     }
 
     /// Tries the other sequences, for a state that has a `difference` from the likeliest.
@@ -108,8 +115,8 @@ impl Search<'_> {
         let mut repeats_left = REPEATS_MAX;
         for sequences in [firsts, others] {
             for (_, sequence) in sequences {
-                if let Ok(is_compared) = self.compare(sequence, self.observed)? {
-                    return Ok(Explanation::Permitted(is_compared));
+                if let Ok(agreement) = self.compare(sequence, self.observed)? {
+                    return Ok(Explanation::Permitted(agreement));
                 }
             }
             // If an immediate repeat produces the state and the single call does not, the tool is
@@ -117,7 +124,7 @@ impl Search<'_> {
             for (_, sequence) in sequences {
                 for (calls, repeated) in self.repeats(sequence).into_iter().take(repeats_left) {
                     repeats_left -= 1;
-                    if self.compare(&repeated, self.observed)? == Ok(true) {
+                    if self.produces_state(&repeated)? {
                         return Ok(Explanation::Repeated(calls, difference));
                     }
                 }
@@ -128,11 +135,13 @@ impl Search<'_> {
         });
         let late: Vec<_> = late.collect();
         for (sequence, call, repeated) in &late {
-            if self.compare(repeated, self.observed)? == Ok(true) {
+            if let Ok(agreement) = self.compare(repeated, self.observed)?
+                && agreement.is_compared
+            {
                 // Without a key, a server cannot tell a late attempt from a new call.
                 let twice = self.sample(&with_copies(sequence, &[*call], 2), 0)?;
                 return Ok(if !self.has_key[*call] && self.compare(sequence, &twice)?.is_ok() {
-                    Explanation::Permitted(true)
+                    Explanation::Permitted(agreement)
                 } else {
                     Explanation::Repeated(vec![*call], difference)
                 });
@@ -225,17 +234,21 @@ impl Search<'_> {
         &mut self,
         sequence: &[usize],
         state: &[Snapshot],
-    ) -> Result<Result<bool, Difference>, Obstacle> {
+    ) -> Result<Result<Agreement, Difference>, Obstacle> {
         let mut samples = Vec::new();
         loop {
             samples.push(self.sample(sequence, samples.len())?);
-            let result = compare_reads(&samples, sequence.len(), state, self.clocks);
+            let result = reads::compare(&samples, sequence.len(), state, self.clocks);
             if samples.len() == SAMPLES {
                 self.variation.get_or_insert_with(|| {
                     (0..state.len()).map(|read| variation(&samples, read)).collect()
                 });
             }
-            let Err(Difference { read, expected, .. }) = &result else { return Ok(result) };
+            let (read, expected) = match &result {
+                Err(Difference { read, expected, .. }) => (read, expected),
+                Ok(Agreement { doubt: Some(_), .. }) if samples.len() < SAMPLES => continue,
+                Ok(_) => return Ok(result),
+            };
             let (expected, observed) = (expected.as_str(), state[*read].text.as_str());
             let names_others = CallId::mentioned_in(expected) != CallId::mentioned_in(observed);
             let is_final = match self.variation.as_ref().map(|reads| &reads[*read]) {
@@ -268,37 +281,4 @@ fn variation(samples: &[Arc<[Snapshot]>], read: usize) -> Variation {
 fn with_copies(sequence: &[usize], calls: &[usize], copies: usize) -> Sequence {
     let repeat = |call: &usize| vec![*call; if calls.contains(call) { copies } else { 1 }];
     sequence.iter().flat_map(repeat).collect()
-}
-
-/// Returns whether anything was compared. A read whose rows vary among the samples is left out.
-fn compare_reads(
-    samples: &[Arc<[Snapshot]>],
-    steps: usize,
-    state: &[Snapshot],
-    clocks: ClockRange,
-) -> Result<bool, Difference> {
-    let mut is_compared = false;
-    for (read, observed) in state.iter().enumerate() {
-        let expected: Vec<_> = (samples.iter().enumerate())
-            .map(|(index, sample)| (sample[read].text.as_str(), reference::clocks(index, steps)))
-            .collect();
-        // Prose may list a set on one line, in any order.
-        let is_permuted = |(text, _): &(&str, _)| {
-            *text != observed.text
-                && observed.content.is_string()
-                && !text.contains('\n')
-                && words::are_permuted(text, &observed.text)
-        };
-        // The later samples are days ahead, so a date that equals theirs may still be wrong.
-        if expected[0].0 == observed.text || expected.iter().any(is_permuted) {
-            is_compared = true;
-        } else if let Ok(reference) = Reference::learn(&expected, &[], &[]) {
-            let difference = |diff| Difference { read, expected: expected[0].0.into(), diff };
-            let reference = reference.in_any_order();
-            reference.compare(&observed.text, clocks).map_err(|found| difference(found.text))?;
-            is_compared |= reference.is_empty() || reference.has_stable_value();
-        }
-        is_compared |= expected.iter().any(|(text, _)| *text == observed.text);
-    }
-    Ok(is_compared)
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::entry::{Entry, MASK, are_equal};
 use super::gaps;
+use super::identity;
 use super::items::{self, CollectionKey, Item, Replicas, tables_by_id};
 use super::layout::Layout;
 use super::movable::rearrange;
@@ -15,7 +16,9 @@ use super::times;
 use super::usual::Usual;
 use crate::history::History;
 use crate::rows::table::{Table, TableId};
+use crate::snapshot::CollectionKind;
 use crate::state::{CollectionId, FieldDifference, Omission, Source, State};
+use crate::text::Words;
 
 /// One collection in both runs.
 pub(crate) struct Compared {
@@ -121,12 +124,48 @@ impl<'a> Diff<'a> {
         });
         times::show_moved(&mut own, &mut usual, self.noise.days);
         rearrange(&own, &mut usual, &learned.movable, &self.noise);
-        Compared { key, own, usual, learned }
+        let mut compared = Compared { key, own, usual, learned };
+        if self.noise.quotes == Quotes::Labelled && compared.learned.has_fixed_keys {
+            let keys = self.pinned_keys(&compared);
+            for entry in compared.own.iter_mut().chain(&mut compared.usual) {
+                entry.is_pinned = keys.contains(&entry.item.key);
+            }
+        }
+        compared
+    }
+
+    /// The keys that have other values, and that [mean the same](identity) in both runs.
+    fn pinned_keys(&self, Compared { key, own, usual, .. }: &Compared) -> Words {
+        let mut keys = identity::differing_keys(own, usual);
+        if keys.is_empty() {
+            return keys;
+        }
+        match key {
+            CollectionKey::Table(id) => {
+                for (replicas, run) in self.replicas(id).into_iter().zip(self.runs) {
+                    for (_, table) in replicas {
+                        identity::retain_prepared(&mut keys, table, run);
+                    }
+                }
+            }
+            // The key of an effect is only its number.
+            CollectionKey::StandIn(all) if all.kind == CollectionKind::Effects => keys.clear(),
+            _ if !identity::have_same_keys(own, usual) => keys.clear(),
+            CollectionKey::Records(id) => {
+                let sent = identity::shared_sent_words(self.runs);
+                keys.retain(|name| identity::has_sent_ids(id.local(name), &sent));
+            }
+            CollectionKey::StandIn(_) => {
+                let sent = identity::shared_sent_words(self.runs);
+                keys.retain(|path| identity::has_sent_ids(path, &sent));
+            }
+        }
+        keys
     }
 
     /// Whether a field has only the ids that have moved, after a gap in some table.
     pub(crate) fn has_moved_ids(&self, field: &FieldDifference) -> bool {
-        self.noise.has_shifted_rows() && self.noise.has_moved_ids(field)
+        self.noise.has_shifted_rows() && self.noise.moved.explain(None, field)
     }
 
     /// The replicas of a table in each run.
@@ -182,9 +221,9 @@ impl<'a> Diff<'a> {
         let replicas = self.replicas(id);
         let [own, usual] = [0, 1].map(|side| items::of_table(replicas[side], self.runs[side]));
         let mut table = self.compare(CollectionKey::Table(id.clone()), [&own, &usual]);
-        if !self.noise.moved[0].is_empty() {
+        if !self.noise.moved.is_empty() {
             for field in table.differing_values() {
-                if self.noise.quotes_moved_ids(&field.path, &field) {
+                if gaps::quotes_moved_ids(&field.path, &field, self.runs[0], &self.noise) {
                     table.mask_values(&field.path);
                 }
             }

@@ -72,9 +72,16 @@ pub(crate) type Outline = Vec<(String, Vec<String>)>;
 pub(crate) struct Entry {
     pub(crate) item: Arc<Item>,
     pub(crate) fields: Fields,
+    /// Whether it [is compared](super::identity) only with the other run's item that has its key.
+    pub(super) is_pinned: bool,
 }
 
 impl Entry {
+    /// What an equal entry has too.
+    pub(super) fn content(&self) -> (Option<&String>, &Fields) {
+        (self.is_pinned.then_some(&self.item.key), &self.fields)
+    }
+
     pub(crate) fn cells(&self, field: &str) -> &[Cell] {
         self.fields.get(field).map_or(&[], Vec::as_slice)
     }
@@ -119,8 +126,8 @@ pub(crate) fn at_or_below<'a, T>(
 
 /// Whether two lists have the same entries, in any order.
 pub(super) fn are_equal(own: &[Entry], usual: &[Entry]) -> bool {
-    fn sorted(entries: &[Entry]) -> Vec<&Fields> {
-        let mut all: Vec<_> = entries.iter().map(|entry| &entry.fields).collect();
+    fn sorted(entries: &[Entry]) -> Vec<(Option<&String>, &Fields)> {
+        let mut all: Vec<_> = entries.iter().map(Entry::content).collect();
         all.sort_unstable();
         all
     }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use holdover_standin::words;
 
+use super::moved::Ids;
 use super::noise::Noise;
 use super::quotes::{Label, Nouns, Quotes, names_id};
 use super::times;
@@ -16,7 +17,7 @@ use crate::state::{CollectionId, FieldDifference, Source, Value};
 use crate::text::has_digit;
 
 /// PostgreSQL skips up to 32 numbers after a crash.
-const GAP_MAX: f64 = 100.0;
+const GAP_MAX: i64 = 100;
 
 /// Adds the ids that one collection shows to have moved. `names` are those of its records in the run and in its reference.
 pub(super) fn add_moved_ids(
@@ -26,42 +27,67 @@ pub(super) fn add_moved_ids(
     differing: &[FieldDifference],
     run: &History,
 ) {
+    let collection = id.local(&id.pattern);
+    let is_labelled = noise.quotes == Quotes::Labelled;
     let mut nouns = Nouns::default();
-    nouns.add(id.local(&id.pattern));
-    let mut moved =
-        if noise.quotes == Quotes::Labelled { renumbered(names) } else { Default::default() };
+    nouns.add(collection);
+    let mut moved = if is_labelled { renumbered(names) } else { Ids::default() };
     for field in differing {
         let name = id.name_of(&field.path);
         // `id` has the ids of its own records, and so has `order_id` in `GET /orders`. A key may be their counter.
-        let is_own = noise.quotes == Quotes::Possible || name != field.path || nouns.own(name);
-        let is_gap = |[own, usual]: &[f64; 2]| (1.0..=GAP_MAX).contains(&(own - usual));
-        if is_own
+        let is_own =
+            !is_labelled || (name != field.path || nouns.own(name)) && !noise.moved.are_usual(name);
+        let numbers = [&field.own, &field.usual].map(|values| -> Option<Vec<i64>> {
+            values.iter().map(|value| value.text.parse().ok()).collect()
+        });
+        if let [Some(own), Some(usual)] = numbers
+            && is_own
             && names_id(name)
-            && field.numbers().is_some_and(|pairs| pairs.iter().all(is_gap))
+            && follow_gap(own.clone(), usual.clone())
             && !is_chosen(field, run)
         {
-            for (ids, values) in moved.iter_mut().zip([&field.own, &field.usual]) {
-                ids.extend(values.iter().filter_map(|value| value.text.parse::<i64>().ok()));
-            }
+            moved[0].extend(own);
+            moved[1].extend(usual);
         }
     }
-    if !moved[0].is_empty() {
-        noise.nouns.add(id.local(&id.pattern));
-        for (all, ids) in noise.moved.iter_mut().zip(moved) {
-            all.extend(ids);
-        }
+    // Where a table has the things, it shows whether their ids have moved.
+    if !(moved[0].is_empty() || is_labelled && noise.moved.are_usual(collection)) {
+        noise.nouns.add(collection);
+        noise.moved.add(collection, &moved);
     }
 }
 
-/// The numbers in which the names of equally many records differ, as `order:3` and `order:2` do.
-fn renumbered(names: [Vec<&str>; 2]) -> [BTreeSet<i64>; 2] {
+/// Whether each of a run's numbers is a little higher than one of the reference's.
+fn follow_gap(mut own: Vec<i64>, mut usual: Vec<i64>) -> bool {
+    own.sort_unstable();
+    usual.sort_unstable();
+    let is_gap = |(own, usual): (&i64, &i64)| (1..=GAP_MAX).contains(&own.saturating_sub(*usual));
+    own.len() == usual.len() && own.iter().zip(&usual).all(is_gap)
+}
+
+/// The numbers that a gap has moved in the names of equally many records, as in `order:3` and `order:2`.
+fn renumbered(names: [Vec<&str>; 2]) -> Ids {
     if names[0].len() != names[1].len() {
-        return Default::default();
+        return Ids::default();
     }
     let [own, usual] = names.map(|names| -> BTreeSet<i64> {
         names.into_iter().flat_map(words::tokens).filter_map(|word| word.parse().ok()).collect()
     });
-    [&own - &usual, &usual - &own]
+    let ids = [&own - &usual, &usual - &own];
+    let [own, usual] = ids.clone().map(Vec::from_iter);
+    if follow_gap(own, usual) { ids } else { Ids::default() }
+}
+
+/// Whether a field differs only in moved ids, and its name says that it has those.
+pub(super) fn quotes_moved_ids(
+    name: &str,
+    field: &FieldDifference,
+    run: &History,
+    noise: &Noise,
+) -> bool {
+    noise.moved.explain(noise.decisive(Some(name)), field)
+        && noise.nouns.announce(name)
+        && (noise.nouns.own(name) || !is_chosen(field, run))
 }
 
 /// The fields whose values differ at most in serial ids, or in the items that have those. `numeric` are the fields with
@@ -78,7 +104,7 @@ pub(super) fn with_ids<'a>(
     let mut paths: BTreeSet<_> =
         numeric.iter().map(String::as_str).filter(|path| names_id(&name_of(path))).collect();
     for field in differing {
-        if noise.quotes_moved_ids(&name_of(&field.path), field) && !is_chosen(field, run)
+        if quotes_moved_ids(&name_of(&field.path), field, run, noise)
             || records.is_some_and(|id| differs_in_quotes(id, field, noise))
         {
             paths.insert(&field.path);
@@ -115,7 +141,8 @@ fn differs_in_quotes(id: &CollectionId, field: &FieldDifference, noise: &Noise) 
                     && label == Label::None
                     && !is_index
                     && word.parse::<f64>().is_ok();
-                !may_be_amount && (noise.is_moved(word) || is_own(word))
+                !may_be_amount
+                    && (noise.moved.include(noise.decisive(label.name()), word) || is_own(word))
             })
         };
         let mut texts: Vec<_> = side.iter().map(without_ids).collect();

@@ -10,10 +10,12 @@
 pub(crate) mod compared;
 pub(crate) mod entry;
 pub(crate) mod gaps;
+mod identity;
 pub(crate) mod items;
 pub(crate) mod layout;
 mod links;
 mod movable;
+mod moved;
 pub(crate) mod noise;
 mod origin;
 pub(crate) mod pairing;

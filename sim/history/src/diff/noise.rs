@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use holdover_standin::words;
 
 use super::items::CollectionKey;
+use super::moved::{Ids, MovedIds};
 use super::quotes::{Label, Nouns, Quotes};
 use crate::comparison::{is_generated, replace_words};
 use crate::history::History;
-use crate::state::{FieldDifference, Value};
 
 /// Within a text, a number with this many digits is taken for a Unix time.
 const TIME_DIGITS_MIN: usize = 10;
@@ -24,9 +24,8 @@ pub(super) struct Noise {
     issued: BTreeSet<u32>,
     /// The serial columns whose numbers differ. A text may quote those in any form, as in `INV-1003`.
     shifted: Vec<Serial>,
-    /// The ids of the rows and records that a gap has moved, in the run and in its reference.
-    pub(super) moved: [BTreeSet<i64>; 2],
-    /// The names of those.
+    pub(super) moved: MovedIds,
+    /// The words in the names of the collections that have those.
     pub(super) nouns: Nouns,
     pub(super) quotes: Quotes,
     /// The whole days that the longest run has lasted.
@@ -49,10 +48,11 @@ impl Noise {
         let has_gap = !own.is_subset(&usual) && !usual.is_subset(&own);
         if has_gap {
             let pairs = own.iter().zip(&usual).filter(|(own, usual)| own != usual);
-            for (own, usual) in pairs {
-                self.moved[0].insert(**own);
-                self.moved[1].insert(**usual);
-            }
+            let ids: (BTreeSet<_>, BTreeSet<_>) =
+                pairs.map(|(own, usual)| (**own, **usual)).unzip();
+            self.moved.add(table, &ids.into());
+        } else if own == usual && !own.is_empty() {
+            self.moved.add(table, &Ids::default());
         }
         if has_gap || !may_grow && own != usual {
             self.shifted.push(serial);
@@ -68,24 +68,9 @@ impl Noise {
         self.shifted.contains(numbers)
     }
 
-    /// Whether a field differs only in such ids.
-    pub(super) fn has_moved_ids(&self, field: &FieldDifference) -> bool {
-        let has_only = |values: &[Value], ids: &BTreeSet<i64>| {
-            values.iter().all(|value| value.text.parse().is_ok_and(|id| ids.contains(&id)))
-        };
-        field.own.len() == field.usual.len()
-            && has_only(&field.own, &self.moved[0])
-            && has_only(&field.usual, &self.moved[1])
-    }
-
-    /// Whether its name also says that it has ids.
-    pub(super) fn quotes_moved_ids(&self, name: &str, field: &FieldDifference) -> bool {
-        self.has_moved_ids(field) && self.nouns.announce(name)
-    }
-
-    /// Whether a word is such an id in either run.
-    pub(super) fn is_moved(&self, word: &str) -> bool {
-        word.parse().is_ok_and(|id| self.moved.iter().any(|ids| ids.contains(&id)))
+    /// The name by which the moved ids are chosen. For direct evidence, any of them will do.
+    pub(super) fn decisive<'a>(&self, name: Option<&'a str>) -> Option<&'a str> {
+        if self.quotes == Quotes::Labelled { name } else { None }
     }
 
     /// A key or a file may have nothing but a digest, so it keeps the words that look generated.
@@ -100,18 +85,26 @@ impl Noise {
             };
         }
         let is_text = text.parse::<f64>().is_err();
-        // The leaves of a document are compared too, each under its name.
-        let has_only_ids = self.quotes == Quotes::Possible || text.starts_with(['{', '[']);
-        self.nouns.replace_words(text, |word, label| {
+        let is_noise = |word: &str| {
             if word.parse::<f64>().is_err() {
                 return is_generated(word);
             }
             let digits = words::tokens(word).next().map_or(0, str::len);
-            let is_id = self.has_shifted_rows()
-                && (has_only_ids
-                    || label == Label::Prefix
-                    || label == Label::Name && self.is_moved(word));
-            is_issued(word) || is_text && (digits >= TIME_DIGITS_MIN || is_id)
+            is_issued(word) || is_text && digits >= TIME_DIGITS_MIN
+        };
+        if !is_text || !self.has_shifted_rows() {
+            return replace_words(text, is_noise);
+        }
+        // The leaves of a document are compared too, each under its name.
+        let has_only_ids = self.quotes == Quotes::Possible || text.starts_with(['{', '[']);
+        self.nouns.replace_words(text, |word, label| {
+            is_noise(word)
+                || match label {
+                    _ if has_only_ids => word.parse::<f64>().is_ok(),
+                    Label::Prefix => true,
+                    Label::Name(name) => self.moved.include(Some(name), word),
+                    Label::None => false,
+                }
         })
     }
 }

@@ -1,7 +1,8 @@
 //! Matches the items of one collection in two runs.
 //!
-//! Equal items cancel, whatever their keys, because a retry may give a row another id. Each of the rest is paired with the
-//! item that has most fields in common with it. That takes quadratic time, so many items are paired by their keys instead.
+//! Equal items cancel, whatever their keys, because a retry may give a row another id. Only a [pinned](super::identity) one
+//! stays with its key. Each of the rest is paired with the item that has most fields in common with it. That takes
+//! quadratic time, so many items are paired by their keys instead.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -64,6 +65,7 @@ impl<'a> Pairing<'a> {
         };
         // Those with one key cancel first, so that the rest keep theirs.
         pairing.cancel(|entry| (&entry.item.key, &entry.fields));
+        pairing.pair_pinned();
         pairing.cancel(|entry| &entry.fields);
         if pairing.extra.len() * pairing.missing.len() <= CANDIDATE_PAIRS_MAX {
             pairing.pair_by_fields();
@@ -87,6 +89,17 @@ impl<'a> Pairing<'a> {
         };
         self.extra = rest(&own, &usual);
         self.missing = rest(&usual, &own);
+    }
+
+    fn pair_pinned(&mut self) {
+        let pinned = self.missing.extract_if(.., |entry| entry.is_pinned);
+        let mut pinned: BTreeMap<_, _> = pinned.map(|entry| (&entry.item.key, entry)).collect();
+        self.extra.retain(|own| {
+            let usual = pinned.remove(&own.item.key);
+            self.pairs.extend(usual.map(|usual| Pair { own, usual }));
+            usual.is_none()
+        });
+        self.missing.extend(pinned.into_values());
     }
 
     fn pair_by_fields(&mut self) {

@@ -30,12 +30,18 @@ pub(crate) enum Quotes {
 
 /// What stands before a number in a text.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Label {
+pub(super) enum Label<'a> {
     None,
     /// The name of a thing or a path, as in `order 2` and `/orders/2`. `your order: 1200` has one too.
-    Name,
+    Name(&'a str),
     /// A prefix, as in `#2` and `INV-1002`. The number is then no amount, although it may not be the id itself.
     Prefix,
+}
+
+impl<'a> Label<'a> {
+    pub(super) fn name(self) -> Option<&'a str> {
+        if let Self::Name(name) = self { Some(name) } else { None }
+    }
 }
 
 /// The names of the things whose ids have moved, in the singular.
@@ -46,10 +52,7 @@ impl Nouns {
     /// Adds those in the name of a collection, such as `shop_orders` or `GET /orders/*`.
     pub(super) fn add(&mut self, name: &str) {
         for word in field_name::split(name) {
-            let singulars = [("s", ""), ("es", ""), ("ies", "y")].into_iter().filter_map(
-                |(plural, singular)| Some([word.strip_suffix(plural)?, singular].concat()),
-            );
-            self.0.extend(singulars);
+            self.0.extend(singulars(&word));
             // `orders: 2` is a count.
             if !word.ends_with('s') || word.ends_with("ss") {
                 self.0.insert(word);
@@ -65,16 +68,18 @@ impl Nouns {
 
     /// Whether the name of a field, or the word before a number, announces an id. `seat_number` does not, beside orders.
     pub(super) fn announce(&self, name: &str) -> bool {
-        may_be_id(name)
-            || field_name::split(name).last().is_some_and(|word| self.0.contains(word))
-            || ends_with_any(name, NUMBER_WORDS) && self.own(name)
+        field_name::split(name).last().is_some_and(|word| {
+            self.0.contains(word)
+                || [ID_WORDS, SERIAL_WORDS].iter().any(|list| words::is_among(word, list))
+                || words::is_among(word, NUMBER_WORDS) && self.own(name)
+        })
     }
 
     /// Like [`replace_words`], but `is_selected` also gets the label of each number.
     pub(super) fn replace_words(
         &self,
         text: &str,
-        mut is_selected: impl FnMut(&str, Label) -> bool,
+        mut is_selected: impl FnMut(&str, Label<'_>) -> bool,
     ) -> String {
         let mut previous = "";
         replace_words(text, |word| {
@@ -89,7 +94,7 @@ impl Nouns {
             } else if before.ends_with(['/', '-']) && !previous.is_empty()
                 || self.announce(previous)
             {
-                Label::Name
+                Label::Name(previous)
             } else {
                 Label::None
             };
@@ -97,6 +102,21 @@ impl Nouns {
             is_selected(word, label)
         })
     }
+}
+
+fn singulars(word: &str) -> impl Iterator<Item = String> {
+    let endings = [("s", ""), ("es", ""), ("ies", "y")].into_iter();
+    endings.filter_map(|(plural, singular)| Some([word.strip_suffix(plural)?, singular].concat()))
+}
+
+/// The forms of the thing that a collection or a field is about, such as `order` for `shop_orders`, `order_id` and
+/// `order.id`. A list may be only an envelope, so `items[].id` has none.
+pub(super) fn noun_of(name: &str) -> Vec<String> {
+    let mut words = field_name::split(name.rsplit("[]").next().unwrap_or(name));
+    words.retain(|word| {
+        ![ID_WORDS, SERIAL_WORDS, NUMBER_WORDS].iter().any(|list| words::is_among(word, list))
+    });
+    words.pop().map_or_default(|noun| singulars(&noun).chain([noun.clone()]).collect())
 }
 
 fn ends_with_any(name: &str, list: &str) -> bool {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::entry::{Cell, Entry, Fields, agree, at_or_below};
+use super::identity;
 use super::items::{CollectionKey, Item, Items};
 use super::movable;
 use super::noise::Noise;
@@ -19,8 +20,6 @@ use crate::text::{Words, common};
 pub(crate) struct Usual {
     key: CollectionKey,
     fields: BTreeMap<String, Precision>,
-    /// How a field is compared that none of the runs has.
-    unknown: Precision,
     /// The objects in which each run has a field that no other has, each with its last dot. Such names are random.
     maps: Words,
     /// The plain words of each field in which the runs agree on those.
@@ -31,6 +30,8 @@ pub(crate) struct Usual {
     /// `None` if all runs have as many items.
     pub(crate) steady: Option<Steady>,
     pub(crate) has_items: bool,
+    /// Whether all runs have the same values under each key.
+    pub(super) has_fixed_keys: bool,
 }
 
 /// What the collections of one workload have in common.
@@ -44,20 +45,16 @@ pub(super) struct Lesson<'a> {
 impl Usual {
     /// That of a collection which none of the runs has.
     pub(super) fn unknown(key: CollectionKey) -> Self {
-        let precision = match key {
-            CollectionKey::Records(_) => Precision::Shapes(Ids::default()),
-            CollectionKey::Table(_) | CollectionKey::StandIn(_) => Precision::Values,
-        };
         Self {
             key,
             fields: BTreeMap::new(),
-            unknown: precision,
             maps: Words::new(),
             words: BTreeMap::new(),
             dated: Words::new(),
             movable: Words::new(),
             steady: None,
             has_items: false,
+            has_fixed_keys: false,
         }
     }
 
@@ -103,6 +100,7 @@ impl Usual {
         }
         usual.maps = maps(&names);
         let masked: Vec<_> = steady.iter().map(|run| usual.mask_all(run, lesson.noise)).collect();
+        usual.has_fixed_keys = identity::agree_on_keys(&masked);
         if !agree(&masked) {
             usual.movable = movable::learn(&masked, lesson.sent);
         }
@@ -182,13 +180,19 @@ impl Usual {
     }
 
     pub(super) fn mask_all(&self, items: &[Arc<Item>], noise: &Noise) -> Vec<Entry> {
+        // This is for a field that none of the runs has.
+        let unknown = match self.key {
+            CollectionKey::Records(_) => Precision::Shapes(Ids::default()),
+            CollectionKey::Table(_) | CollectionKey::StandIn(_) => Precision::Values,
+        };
         let entries = items.iter().map(|item| {
-            let mut entry = Entry { item: Arc::clone(item), fields: Fields::new() };
+            let mut entry =
+                Entry { item: Arc::clone(item), fields: Fields::new(), is_pinned: false };
             for name in item.values.keys() {
                 let precision = match self.fields.get(name) {
                     Some(precision) => precision,
                     None if self.maps.contains(parent(name)) => continue,
-                    None => &self.unknown,
+                    None => &unknown,
                 };
                 entry.set(name, self.cells(item, name, precision, noise));
             }
@@ -237,6 +241,7 @@ impl Usual {
             self.set_precision(name, precision);
         }
         self.dated.retain(|name| other.dated.contains(name));
+        self.has_fixed_keys &= other.has_fixed_keys;
         self.movable.extend(other.movable.iter().cloned());
     }
 

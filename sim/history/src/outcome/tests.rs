@@ -180,6 +180,72 @@ fn after_a_gap_only_a_number_with_a_label_is_taken_for_an_id() {
 }
 
 #[test]
+fn a_gap_in_one_table_moves_no_id_of_another() {
+    let with = |order: u8, name: &str, document: &str| {
+        let mut history = tables(&format!("shop_orders: id, {order}; users: id, 1, 2"));
+        history.state = with_keys(vec![key(name, document)]).state;
+        history
+    };
+    for (document, is_equal) in [
+        (r#"{"order_id": N}"#, true),
+        (r#"{"items": [{"id": N}]}"#, true),
+        (r#"{"owner_id": N}"#, true),
+        ("/orders/N", true),
+        (r#"{"user_id": N}"#, false),
+        (r#"{"user": {"id": N}}"#, false),
+        ("/users/N", false),
+    ] {
+        let usual = baseline([(); 2].map(|()| with(1, "last", &document.replace('N', "1"))));
+        let own = with(2, "last", &document.replace('N', "2"));
+        assert_eq!(compare(&own, &usual).is_empty(), is_equal, "{document}");
+    }
+}
+
+#[test]
+fn the_name_of_a_key_shows_a_gap_only_if_it_has_moved_up_and_no_table_denies_that() {
+    let with = |noun: &str, id: u8| {
+        let mut history = tables("users: id, 3, 5, 7");
+        let document = format!(r#"{{"{noun}_id": {id}}}"#);
+        let records = vec![key(&format!("{noun}:{id}"), "1"), key("last", &document)];
+        history.state = with_keys(records).state;
+        history
+    };
+    for (noun, id, is_equal) in [("cart", 7, true), ("cart", 3, false), ("user", 7, false)] {
+        let usual = baseline([with(noun, 5), with(noun, 5)]);
+        assert_eq!(compare(&with(noun, id), &usual).is_empty(), is_equal, "{noun} {id}");
+    }
+}
+
+#[test]
+fn prepared_rows_and_keys_that_clients_name_keep_their_values() {
+    let as_rows = |[first, second]: [u8; 2], write: &str| {
+        let rows = format!("balances: id value, 1 {first}, 2 {second}");
+        run(&[&rows], |script| script.sql("web", write, 1))
+    };
+    let as_keys = |[first, second]: [u8; 2], request: &str| {
+        let mut history = run(&[], |script| script.request(request, Link::Works, |_| ""));
+        let records = [("balances:1", first), ("balances:2", second)];
+        let records = records.map(|(name, value)| key(name, &value.to_string()));
+        history.state = with_keys(records.into()).state;
+        history
+    };
+    let in_rows = &as_rows as &dyn Fn([u8; 2], &str) -> History;
+    for (with, cause, is_pinned) in [
+        (in_rows, "UPDATE balances SET value", true),
+        (in_rows, "INSERT balances", false),
+        (&as_keys, r#"POST /transfers {"from":1,"to":2}"#, true),
+        (&as_keys, "POST /accounts {}", false),
+    ] {
+        let own = with([10, 0], cause);
+        let usual = baseline([with([0, 10], cause), with([0, 10], cause)]);
+        let differences = compare(&own, &usual).differences();
+        assert_eq!(differences.len(), if is_pinned { 2 } else { 0 }, "{cause}");
+        let racing = baseline([with([0, 10], cause), with([10, 0], cause)]);
+        assert!(compare(&own, &racing).is_empty(), "{cause}");
+    }
+}
+
+#[test]
 fn a_stand_in_may_get_another_id_only_after_a_gap() {
     let with = |order: u8, field: &str, number: u8| {
         run(&[&format!("orders: id, {order}")], |script| {

@@ -57,13 +57,6 @@ impl WriteKinds {
         !self.erratic.contains(&self.kind(write))
     }
 
-    /// The number of a run's writes that are of this one's kind.
-    pub(crate) fn count(&self, run: &History, model: &RowWrite) -> usize {
-        let kind = self.kind(model);
-        with_statement(run, model).filter(|write| self.kind(write) == kind).count()
-    }
-
-    /// For a caller that asks about each of many writes, as a bulk import has.
     pub(crate) fn tally<'a>(&'a self, run: &'a History) -> Tally<'a> {
         let mut tally =
             Tally { kinds: self, by_kind: BTreeMap::new(), by_statement: BTreeMap::new() };
@@ -106,7 +99,7 @@ pub(crate) struct Tally<'a> {
 }
 
 impl Tally<'_> {
-    /// See [`WriteKinds::count`].
+    /// The number of writes that are of this one's kind.
     pub(crate) fn count(&self, model: &RowWrite) -> usize {
         self.by_kind.get(&self.kinds.kind(model)).map_or(0, |parts| parts.count(model))
     }

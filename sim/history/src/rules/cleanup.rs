@@ -122,11 +122,12 @@ pub(crate) fn hiding(
 ) -> Option<Cleanup> {
     let kinds = &baseline.write_kinds;
     let mut suspects = kinds.last_of_each(most.row_writes.iter());
+    let [own_writes, least_writes, most_writes] = [run, least, most].map(|one| kinds.tally(one));
     suspects.retain(|write| {
-        let usual = kinds.count(least, write)..=kinds.count(most, write);
+        let usual = least_writes.count(write)..=most_writes.count(write);
         !is_removal(write)
             && kinds.is_steady(write)
-            && !usual.contains(&kinds.count(run, write))
+            && !usual.contains(&own_writes.count(write))
             && may_be_removed(write, most)
     });
     let has_shown = |cleanup: &Cleanup| {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::jobs::Jobs;
 use crate::changes::StoreChange;
 use crate::history::History;
-use crate::snapshot::table_of;
+use crate::snapshot::{changed_row_key, table_of};
 use crate::text::group;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -48,13 +48,12 @@ impl Jobs<'_> {
             }
         }
         last_changes.retain(|_, change| by_claims.contains(&Arc::as_ptr(change)));
-        let cells = last_changes.into_iter().filter_map(|((store, _, item, column), change)| {
+        let cells = last_changes.into_iter().filter_map(|((store, _, _, column), change)| {
             let table = table_of(change, run)?;
-            let key = table.columns.iter().filter_map(|own| item.primary_key().get(&own.name));
             Some(ClaimedCell {
                 store: Arc::clone(store),
                 table: table.name.clone(),
-                key: key.flatten().map(String::as_str).collect::<Vec<_>>().join(", "),
+                key: changed_row_key(table, change),
                 column: column.clone(),
             })
         });

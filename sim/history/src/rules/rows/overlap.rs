@@ -35,22 +35,26 @@ pub(super) fn has_lost_update(
     [run, reference]: [&History; 2],
     baseline: &Baseline,
 ) -> bool {
+    if requests(run, table).next().is_none() {
+        return false;
+    }
     let sent = run.sent_words();
     let kinds = &baseline.write_kinds;
+    let [own_writes, usual_writes] = [run, reference].map(|history| kinds.tally(history));
+    let lacking: Vec<_> = kinds::writes_to(reference, table)
+        .filter(|write| {
+            kinds.is_steady(write) && own_writes.count(write) < usual_writes.count(write)
+        })
+        .collect();
     let is_erased = |row: &RowDifference| {
         let [own, usual] = differing_words(row);
         let erased = &(&usual - &own) & &sent;
         let added = &own - &usual;
         added.is_disjoint(&sent)
-            && kinds::writes_to(reference, table).any(|write| {
-                kinds.is_steady(write)
-                    && kinds.count(run, write) < kinds.count(reference, write)
-                    && !write.names.is_disjoint(&erased)
-            })
+            && lacking.iter().any(|write| !write.names.is_disjoint(&erased))
             && !(added.is_empty() && may_be_replaced(&own, &erased, table, [run, reference]))
     };
-    requests(run, table).next().is_some()
-        && table.rows.iter().any(is_erased)
+    table.rows.iter().any(is_erased)
         && kinds::writes_to(run, table).any(|write| is_contended(run, write))
 }
 

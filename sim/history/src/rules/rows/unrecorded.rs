@@ -90,8 +90,7 @@ fn first_disagreement(
     comparison: &Comparison<'_, '_>,
     against_most: &[TableDifference],
 ) -> Option<RowViolation> {
-    let Comparison { run, bounds, baseline, .. } = *comparison;
-    let kinds = &baseline.write_kinds;
+    let Comparison { run, bounds, baseline, ref own_writes, ref most_writes, .. } = *comparison;
     let mut pairs = records(bounds.most, baseline);
     // If one row records a mail and a charge, the charge is the one to name.
     for of_record in pairs.chunk_by_mut(|(_, one), (_, next)| std::ptr::eq(*one, *next)) {
@@ -100,9 +99,9 @@ fn first_disagreement(
     pairs.into_iter().find_map(|(effect, record)| {
         // An effect that is missing is not a recorded one, so both counts are compared as shortfalls.
         let missing_effects = landed(bounds.most, effect).checked_sub(landed(run, effect))?;
-        let missing_records = kinds
-            .count(bounds.most, record)
-            .saturating_sub(kinds.count(run, record) + other_records(comparison, effect, record));
+        let missing_records = most_writes
+            .count(record)
+            .saturating_sub(own_writes.count(record) + other_records(comparison, effect, record));
         let is_of_record = |table: &&TableDifference| record.goes_to(&table.role, &table.path);
         let table = against_most.iter().find(is_of_record);
         let violation = |breach, table: &TableDifference, is_against_least, doubt| {
@@ -169,7 +168,7 @@ fn uncompensated(
     table: &TableDifference,
     missing_effects: usize,
 ) -> Option<(TableDifference, Option<Doubt>)> {
-    let Comparison { run, bounds, baseline, new_names, .. } = *comparison;
+    let Comparison { bounds, baseline, new_names, .. } = *comparison;
     let kinds = &baseline.write_kinds;
     let stops_early = |column: &String| {
         bounds.most.row_writes.iter().any(|write| {
@@ -177,7 +176,7 @@ fn uncompensated(
                 && write.goes_to(&table.role, &table.path)
                 && write.assigns(column)
                 && !kinds.are_alike(write, record)
-                && kinds.count(run, write) < kinds.count(bounds.most, write)
+                && comparison.own_writes.count(write) < comparison.most_writes.count(write)
         })
     };
     let state = kinds.introduced_names(bounds.most, record);

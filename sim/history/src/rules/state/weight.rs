@@ -155,10 +155,11 @@ impl Scale<'_> {
         let write_count = |history: &History, values: &[Value]| -> usize {
             values.iter().map(|value| history.writers_of_key(&value.record).len()).sum()
         };
-        let count = write_count(self.run, &field.own);
-        field.has_moved_ids
-            && (id.source == Source::Read
-                || count > 0 && count == write_count(self.reference, &field.usual))
+        let is_written_as_usual = || {
+            let count = write_count(self.run, &field.own);
+            count > 0 && count == write_count(self.reference, &field.usual)
+        };
+        field.has_moved_ids && (id.source == Source::Read || is_written_as_usual())
     }
 
     /// The weight of a field, in a collection that has lost or changed some value.
