@@ -1,4 +1,4 @@
-//! MCP adapters whose tools only queue jobs.
+//! MCP adapters whose tools only queue jobs, and the doubts of the state check.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
@@ -93,4 +93,20 @@ fn the_recorded_failure_of_a_job_excuses_no_other_job() {
 fn a_record_of_a_job_that_shows_its_attempts_is_an_outcome() {
     let folder = routing("shows-attempts", FENCE);
     super::lost_work::assert_undecided(folder.path(), LOSS, "The result of list_jobs");
+}
+
+#[test]
+fn a_doubt_is_an_outcome_without_a_stand_in_too() {
+    require_python!();
+    for (mode, code, expected) in [("forgetful", 1, "REVIEW"), ("careful", 0, "HOLDS")] {
+        let folder = folder();
+        let system = format!(
+            "name = 'roster'\n[hosts.web]\ncommand = ['python3', '-S', 'roster.py', '{mode}']\n\
+             [clients.agent]\nmcp = {{ url = 'http://web:80/mcp' }}\nafter = 'web'\n"
+        );
+        fs::write(folder.path().join("holdover.toml"), system).unwrap();
+        write_script(folder.path(), "roster.py", include_str!("servers/roster.py"));
+        let fault = "lose a response web -> agent after tools/call hand_over";
+        assert_has(&run(&folder, fault, code), expected);
+    }
 }

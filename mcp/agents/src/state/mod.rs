@@ -59,8 +59,8 @@ pub(crate) struct StateCheck {
     compared: BTreeSet<String>,
     /// The reason why this run's state could not be judged.
     obstacle: Option<&'static str>,
-    /// The difference of the latest review that is no direct evidence.
-    doubt: Option<Complaint>,
+    /// The differences of the latest review that are no direct evidence.
+    doubts: Vec<Complaint>,
 }
 
 impl StateCheck {
@@ -82,7 +82,7 @@ impl StateCheck {
             observed: Rc::default(),
             compared: BTreeSet::new(),
             obstacle: None,
-            doubt: None,
+            doubts: Vec::new(),
         }
     }
 
@@ -149,6 +149,56 @@ impl StateCheck {
         Complaint { rule: DONE_ONCE.into(), explanation, remedies: Vec::new(), guess }
     }
 
+    fn doubt(&self, doubt: Doubt, reads: &[&Read], difference: &Difference) -> Complaint {
+        self.complaint(doubt, &reads[difference.read].sent.tool, evidence(reads, difference))
+    }
+
+    /// Looks for the calls that give the `observed` results of some reads. The whole state has the strings of the `named` calls.
+    fn explain(
+        &self,
+        world: &World,
+        reads: &[&Read],
+        observed: &[Snapshot],
+        named: &BTreeSet<CallId>,
+    ) -> Explanation {
+        let entries = &self.log.entries;
+        let changes_state = |entry: &Entry| self.survey.changes_state(&entry.exchange.call.tool);
+        let has_key = |entry| self.tool_of(entry).and_then(Tool::idempotency_key).is_some();
+        let is_evident = |entry: &Entry| {
+            let Exchange { id, call, .. } = &entry.exchange;
+            let is_named_record = entry.sources.is_empty()
+                && self.survey.creates_named_record(&call.tool)
+                && CallId::mentioned_in(&call.to_string()).contains(id);
+            if entry.is_acknowledged {
+                Some(true)
+            } else if !changes_state(entry) && !entry.has_open_attempt
+                || is_named_record && !named.contains(id)
+            {
+                Some(false)
+            } else {
+                None
+            }
+        };
+        let mut search = Search {
+            references: &self.references,
+            pulse: world.pulse(),
+            clocks: world.clock_range(),
+            log: &self.log,
+            steps: entries
+                .iter()
+                .map(|entry| self.log.step_of(entry, &self.planned, &self.survey))
+                .collect(),
+            changes_state: entries.iter().map(changes_state).collect(),
+            has_key: entries.iter().map(has_key).collect(),
+            reads: &reads.iter().map(|read| read.step.clone()).collect::<Vec<_>>(),
+            observed,
+            is_evident: entries.iter().map(is_evident).collect(),
+            variation: None,
+            runs: BTreeSet::new(),
+        };
+        search.explain()
+    }
+
     /// Names an acknowledged call whose unique string is missing, if there is one.
     fn unexplained(&self, difference: &Difference, observed: &str, evidence: &str) -> String {
         let missing = &CallId::mentioned_in(&difference.expected) - &CallId::mentioned_in(observed);
@@ -164,6 +214,13 @@ impl StateCheck {
             ),
         }
     }
+}
+
+fn evidence(reads: &[&Read], Difference { read, diff, .. }: &Difference) -> String {
+    let Call { tool, arguments } = &reads[*read].sent;
+    let arguments = (!arguments.0.is_empty()).then(|| Value::from(arguments.0.clone()));
+    let arguments = arguments.map_or_default(|arguments| format!(" {arguments}"));
+    format!("The result of {tool}{arguments} {diff}")
 }
 
 impl Judge for StateCheck {
@@ -199,104 +256,72 @@ impl Judge for StateCheck {
             !(has_restarted && self.survey.lost_on_restart.contains(&read.sent.tool)
                 || has_lost_power && read.shows_file)
         };
-        let (reads, observed): (Vec<_>, Vec<_>) =
+        let (mut reads, mut observed): (Vec<_>, Vec<_>) =
             self.reads.iter().zip(self.observed.take()).filter(is_kept).unzip();
         if reads.is_empty() {
             return Ok(());
         }
-        let entries = &self.log.entries;
-        let changes_state = |entry: &Entry| self.survey.changes_state(&entry.exchange.call.tool);
-        let has_key = |entry| self.tool_of(entry).and_then(Tool::idempotency_key).is_some();
         let named: BTreeSet<_> = observed
             .iter()
             .filter(|one| !one.has_failed)
             .flat_map(|one| CallId::mentioned_in(&one.text))
             .collect();
-        let is_evident = |entry: &Entry| {
-            let Exchange { id, call, .. } = &entry.exchange;
-            let is_named_record = entry.sources.is_empty()
-                && self.survey.creates_named_record(&call.tool)
-                && CallId::mentioned_in(&call.to_string()).contains(id);
-            if entry.is_acknowledged {
-                Some(true)
-            } else if !changes_state(entry) && !entry.has_open_attempt
-                || is_named_record && !named.contains(id)
-            {
-                Some(false)
+        let entries = &self.log.entries;
+        let mut doubts = Vec::new();
+        let mut explanation = self.explain(world, &reads, &observed, &named);
+        // A job may rightly count its attempts or record a failure. Its writes to stand-ins have their own check.
+        while let Explanation::None(difference) = &explanation
+            && !world.faults_fired().is_empty()
+            && self.survey.shows_only_jobs(&reads[difference.read].sent.tool)
+        {
+            doubts.push(self.doubt(Doubt::Rows, &reads, difference));
+            reads.remove(difference.read);
+            observed.remove(difference.read);
+            explanation = if reads.is_empty() {
+                Explanation::Permitted(Agreement::default())
             } else {
-                None
-            }
-        };
-        let mut search = Search {
-            references: &self.references,
-            pulse: world.pulse(),
-            clocks: world.clock_range(),
-            log: &self.log,
-            steps: entries
-                .iter()
-                .map(|entry| self.log.step_of(entry, &self.planned, &self.survey))
-                .collect(),
-            changes_state: entries.iter().map(changes_state).collect(),
-            has_key: entries.iter().map(has_key).collect(),
-            reads: &reads.iter().map(|read| read.step.clone()).collect::<Vec<_>>(),
-            observed: &observed,
-            is_evident: entries.iter().map(is_evident).collect(),
-            variation: None,
-            runs: BTreeSet::new(),
-        };
-        let explanation = search.explain();
-        let evidence = |Difference { read, diff, .. }: &Difference| {
-            let Call { tool, arguments } = &reads[*read].sent;
-            let arguments = (!arguments.0.is_empty()).then(|| Value::from(arguments.0.clone()));
-            let arguments = arguments.map_or_default(|arguments| format!(" {arguments}"));
-            format!("The result of {tool}{arguments} {diff}")
-        };
+                self.explain(world, &reads, &observed, &named)
+            };
+        }
         let (result, is_compared) = match explanation {
-            Explanation::Permitted(Agreement { is_compared, doubt }) => {
-                self.doubt = doubt.map(|difference| {
-                    let tool = &reads[difference.read].sent.tool;
-                    self.complaint(Doubt::Rows, tool, evidence(&difference))
-                });
-                (Ok(()), is_compared)
+            Explanation::Permitted(agreement) => {
+                let differences = agreement.doubts.iter();
+                doubts.extend(
+                    differences.map(|difference| self.doubt(Doubt::Rows, &reads, difference)),
+                );
+                (Ok(()), agreement.is_compared)
             }
             Explanation::Unknown(obstacle, difference) => {
-                let (tool, explanation) = match &difference {
-                    Some(difference) => (&*reads[difference.read].sent.tool, evidence(difference)),
-                    None => {
-                        ("the state", format!("The state was not compared, because {obstacle}."))
-                    }
-                };
-                self.doubt = Some(self.complaint(Doubt::UntriedOrder, tool, explanation));
+                doubts.push(if let Some(difference) = &difference {
+                    self.doubt(Doubt::UntriedOrder, &reads, difference)
+                } else {
+                    let explanation = format!("The state was not compared, because {obstacle}.");
+                    self.complaint(Doubt::UntriedOrder, "the state", explanation)
+                });
                 self.obstacle = Some(obstacle);
-                return Ok(());
+                (Ok(()), false)
             }
             Explanation::Repeated(calls, difference) => {
-                let evidence = evidence(&difference);
+                let evidence = evidence(&reads, &difference);
                 let all = calls.iter().map(|call| self.repeated(&entries[*call], &evidence));
                 (all.min_by_key(|(rule, _)| *rule == DONE_ONCE).map_or(Ok(()), Err), true)
             }
-            // A job may rightly count its attempts or record a failure. Its writes to stand-ins have their own check.
-            Explanation::None(difference)
-                if !world.faults_fired().is_empty()
-                    && self.survey.shows_only_jobs(&reads[difference.read].sent.tool) =>
-            {
-                let tool = &reads[difference.read].sent.tool;
-                self.doubt = Some(self.complaint(Doubt::Rows, tool, evidence(&difference)));
-                return Ok(());
-            }
             Explanation::None(difference) => {
-                let (observed, evidence) = (&observed[difference.read].text, evidence(&difference));
+                let evidence = evidence(&reads, &difference);
+                let observed = &observed[difference.read].text;
                 (Err((DONE_ONCE, self.unexplained(&difference, observed, &evidence).into())), true)
             }
         };
-        let checked =
-            entries.iter().filter(|one| is_compared && one.is_acknowledged && changes_state(one));
+        self.doubts = doubts;
+        let checked = entries.iter().filter(|one| {
+            is_compared && one.is_acknowledged && self.survey.changes_state(&one.exchange.call.tool)
+        });
         self.compared = checked.map(|entry| entry.exchange.call.tool.clone()).collect();
         result.map_err(|(rule, explanation)| Broken::new(rule, explanation))
     }
 
     fn take_doubts(&mut self) -> Vec<Complaint> {
-        Vec::from_iter(self.doubt.take())
+        std::mem::take(&mut self.doubts)
     }
 
     fn heard(&self) -> Vec<(Subscription, bool)> {

@@ -27,8 +27,8 @@ pub(super) struct Difference {
 pub(super) struct Agreement {
     /// Whether any value was compared.
     pub(super) is_compared: bool,
-    /// The first difference that is left to review.
-    pub(super) doubt: Option<Difference>,
+    /// The differences that are left to review.
+    pub(super) doubts: Vec<Difference>,
 }
 
 /// `samples` are the results of fault-free runs, each of this number of `steps`.
@@ -48,12 +48,10 @@ pub(super) fn compare(
             is_line && **text != observed.text && words::are_permuted(text, &observed.text)
         });
         let permuted: BTreeSet<_> = permuted.collect();
+        let lists: BTreeSet<_> = permuted.iter().map(|text| items(text)).collect();
         let mut doubt = None;
         // The later samples are days ahead, so a date that equals theirs may still be wrong.
-        if texts[0] == observed.text
-            || permuted.len() > 1
-            || permuted.iter().any(|text| items(text) == items(&observed.text))
-        {
+        if texts[0] == observed.text || lists.len() > 1 || lists.contains(&items(&observed.text)) {
             agreement.is_compared = true;
         } else if let Some(text) = permuted.first() {
             agreement.is_compared = true;
@@ -76,7 +74,7 @@ pub(super) fn compare(
             }
         }
         agreement.is_compared |= texts.contains(&observed.text.as_str());
-        agreement.doubt = agreement.doubt.or(doubt.map(difference));
+        agreement.doubts.extend(doubt.map(difference));
     }
     Ok(agreement)
 }
@@ -87,8 +85,9 @@ fn items(line: &str) -> Vec<Vec<&str>> {
         Some((_, rest)) if !rest.contains(": ") => rest,
         _ => line,
     };
+    let separator = if list.contains(';') { ';' } else { ',' };
     let mut items: Vec<Vec<_>> =
-        list.split([',', ';']).map(|item| words::tokens(item).collect()).collect();
+        list.split(separator).map(|item| words::tokens(item).collect()).collect();
     items.sort();
     items
 }
@@ -129,7 +128,7 @@ mod tests {
             |text: &str| [Snapshot::of(serde_json::from_str(text).unwrap_or_else(|_| text.into()))];
         let samples: Vec<Arc<[_]>> = samples.iter().map(|text| read(text).into()).collect();
         let agreement = compare(&samples, 1, &read(observed), reference::clocks(0, 1)).ok()?;
-        Some(agreement.doubt.map_or_default(|difference| difference.diff))
+        Some(agreement.doubts.into_iter().map(|difference| difference.diff).collect())
     }
 
     #[test]
@@ -154,6 +153,8 @@ mod tests {
         assert!(!is_reviewed(&["ann: paid, bob: open"], "bob: open, ann: paid"));
         assert!(is_reviewed(&["ann: paid, bob: open"], "ann: open, bob: paid"));
         assert!(is_reviewed(&["ann has 5 and bob has 0"], "ann has 0 and bob has 5"));
+        assert!(is_reviewed(&["ann, paid; bob, open"], "ann, open; bob, paid"));
+        assert!(is_reviewed(&["ann paid, bob open", "bob open, ann paid"], "ann open, bob paid"));
         assert!(!is_reviewed(&["a b c", "b a c"], "c a b"));
         assert_eq!(doubt(&["ann: paid"], "ann: open"), None);
     }

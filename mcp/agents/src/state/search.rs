@@ -86,10 +86,10 @@ impl Search<'_> {
                 .search(&permitted, is_complete, difference.clone())
                 .unwrap_or_else(|obstacle| Explanation::Unknown(obstacle, Some(difference))),
         };
-        if let Explanation::Permitted(Agreement { doubt: Some(_), .. }) = explanation {
+        if matches!(&explanation, Explanation::Permitted(first) if !first.doubts.is_empty()) {
             for (_, sequence) in &permitted {
                 if let Ok(Ok(agreement)) = self.compare(sequence, self.observed)
-                    && agreement.doubt.is_none()
+                    && agreement.doubts.is_empty()
                 {
                     return Explanation::Permitted(agreement);
                 }
@@ -246,7 +246,9 @@ impl Search<'_> {
             }
             let (read, expected) = match &result {
                 Err(Difference { read, expected, .. }) => (read, expected),
-                Ok(Agreement { doubt: Some(_), .. }) if samples.len() < SAMPLES => continue,
+                Ok(agreement) if !agreement.doubts.is_empty() && samples.len() < SAMPLES => {
+                    continue;
+                }
                 Ok(_) => return Ok(result),
             };
             let (expected, observed) = (expected.as_str(), state[*read].text.as_str());

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use holdover_history::rows::ROWS_MAX;
-use holdover_history::state::Source;
+use holdover_history::state::{Omission, Source};
 use serde::Serialize;
 
 use super::detail::Detail;
@@ -60,6 +60,10 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         }
         Fact::ComparedRecords(source) => {
             format!("compared the {} {tables} on {host}", records::plural(*source))
+        }
+        Fact::OmittedRecords { omission: omission @ (Omission::Expires | Omission::Queue), .. } => {
+            let reason = records::reason(*omission);
+            format!("note: a difference in {tables} on {host} is at most an outcome, because {reason}")
         }
         Fact::OmittedRecords { omission, is_always, .. } => {
             let level = if records::is_warning(*omission) { "warning" } else { "note" };

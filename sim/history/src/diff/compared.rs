@@ -134,33 +134,28 @@ impl<'a> Diff<'a> {
         compared
     }
 
-    /// The keys that have other values, and that [mean the same](identity) in both runs.
+    /// The keys whose items differ, and that [mean the same](identity) in both runs.
     fn pinned_keys(&self, Compared { key, own, usual, .. }: &Compared) -> Words {
-        let mut keys = identity::differing_keys(own, usual);
-        if keys.is_empty() {
-            return keys;
-        }
+        let moved = &self.noise.moved;
         match key {
             CollectionKey::Table(id) => {
+                let mut keys = identity::differing_keys(own, usual);
                 for (replicas, run) in self.replicas(id).into_iter().zip(self.runs) {
                     for (_, table) in replicas {
                         identity::retain_prepared(&mut keys, table, run);
                     }
                 }
+                keys
             }
-            // The key of an effect is only its number.
-            CollectionKey::StandIn(all) if all.kind == CollectionKind::Effects => keys.clear(),
-            _ if !identity::have_same_keys(own, usual) => keys.clear(),
-            CollectionKey::Records(id) => {
-                let sent = identity::shared_sent_words(self.runs);
-                keys.retain(|name| identity::has_sent_ids(id.local(name), &sent));
+            CollectionKey::Records(id) if id.source != Source::Read => {
+                identity::chosen_keys(own, usual, |key| id.local(key), self.runs, moved)
             }
-            CollectionKey::StandIn(_) => {
-                let sent = identity::shared_sent_words(self.runs);
-                keys.retain(|path| identity::has_sent_ids(path, &sent));
+            CollectionKey::StandIn(all) if all.kind == CollectionKind::Objects => {
+                identity::chosen_keys(own, usual, |path| path, self.runs, moved)
             }
+            // The key of an effect is only its number, and each read is a collection.
+            CollectionKey::Records(_) | CollectionKey::StandIn(_) => Words::new(),
         }
-        keys
     }
 
     /// Whether a field has only the ids that have moved, after a gap in some table.

@@ -66,7 +66,7 @@ fn follow_gap(mut own: Vec<i64>, mut usual: Vec<i64>) -> bool {
 }
 
 /// The numbers that a gap has moved in the names of equally many records, as in `order:3` and `order:2`.
-fn renumbered(names: [Vec<&str>; 2]) -> Ids {
+pub(super) fn renumbered(names: [Vec<&str>; 2]) -> Ids {
     if names[0].len() != names[1].len() {
         return Ids::default();
     }

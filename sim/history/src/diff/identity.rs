@@ -4,7 +4,7 @@
 //! leaves `balance:1` at 10 and `balance:2` at 0 instead of the reverse, only the keys show it. So an item is *pinned* to its
 //! key if the fault-free runs agree on each key, and
 //!
-//! * it is a row that was there before the run, or
+//! * it is a row that was there before the first request, or
 //! * clients have sent the ids in its name, and have made the same writes in the same order in both runs.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,11 +13,14 @@ use holdover_standin::words;
 use holdover_wire::Change;
 
 use super::entry::{Entry, Fields};
+use super::gaps::renumbered;
+use super::moved::MovedIds;
 use crate::comparison::is_generated;
 use crate::history::History;
 use crate::rows::table::Table;
+use crate::rows::write::RowWrite;
 use crate::snapshot::changed_row_key;
-use crate::text::{Words, group, has_digit};
+use crate::text::{Words, common, group, has_digit};
 
 /// Whether all runs have the same entry under each key.
 pub(super) fn agree_on_keys(runs: &[Vec<Entry>]) -> bool {
@@ -36,33 +39,68 @@ pub(super) fn differing_keys(own: &[Entry], usual: &[Entry]) -> Words {
     differing.map(|(key, _)| (*key).clone()).collect()
 }
 
-/// Keeps the `keys` of the rows that a run has not inserted.
+/// Keeps the `keys` of the rows that a run has not inserted since its clients began.
 pub(super) fn retain_prepared(keys: &mut Words, table: &Table, run: &History) {
-    let has_unlogged_insert = run.row_writes.iter().any(|write| {
-        write.access.change == Change::Add
-            && write.changes.is_empty()
-            && write.goes_to(&table.role, &table.path)
+    let changes = run.changes.iter().filter(|change| {
+        let mut paths = table.partitions.iter().chain([&table.path]);
+        change.store == table.role && paths.any(|path| **path == *change.collection)
     });
-    if has_unlogged_insert {
+    let is_insert = |write: &RowWrite| {
+        write.access.change == Change::Add
+            && write.at_ns >= run.start_ns()
+            && write.goes_to(&table.role, &table.path)
+    };
+    // Only a log says which rows are new.
+    if changes.clone().next().is_none() && run.row_writes.iter().any(is_insert) {
         keys.clear();
     }
-    for change in run.changes.iter().filter(|change| change.before.is_none()) {
-        let mut paths = table.partitions.iter().chain([&table.path]);
-        if change.store == table.role && paths.any(|path| **path == *change.collection) {
-            keys.remove(&changed_row_key(table, change));
-        }
+    for change in changes.filter(|change| change.before.is_none() && change.at_ns >= run.start_ns())
+    {
+        keys.remove(&changed_row_key(table, change));
     }
 }
 
-/// Whether two sides have the same keys, so that no gap has moved any.
-pub(super) fn have_same_keys(own: &[Entry], usual: &[Entry]) -> bool {
-    let [own, usual] = [own, usual]
-        .map(|side| -> BTreeSet<_> { side.iter().map(|entry| &entry.item.key).collect() });
-    own == usual
+/// The keys of the items that differ from the reference's, or that the run has under another key, if clients have chosen
+/// those. `name_of` leaves out the part of a key that only says where the project is.
+pub(super) fn chosen_keys<'a>(
+    own: &'a [Entry],
+    usual: &'a [Entry],
+    name_of: impl Fn(&'a str) -> &'a str,
+    runs: [&History; 2],
+    moved: &MovedIds,
+) -> Words {
+    let [own_keys, usual_keys] = [own, usual]
+        .map(|side| -> BTreeSet<_> { side.iter().map(|entry| entry.item.key.as_str()).collect() });
+    let mut keys = differing_keys(own, usual);
+    if !own_keys.is_subset(&usual_keys) {
+        keys.extend(usual_keys.difference(&own_keys).map(|key| (*key).to_owned()));
+    }
+    if keys.is_empty() {
+        return keys;
+    }
+    let sent = shared_sent_words(runs);
+    let names =
+        [&own_keys, &usual_keys].map(|side| Vec::from_iter(side.iter().map(|key| name_of(key))));
+    // After a gap, a key means another item in each run.
+    let [higher, _] = renumbered(names.clone());
+    let is_gap = |id: &i64| !sent.contains(&id.to_string()) || moved.include(None, &id.to_string());
+    if higher.iter().any(is_gap) {
+        return Words::new();
+    }
+    let ids_of = |name: &str| -> Words {
+        words::tokens(name).filter(|word| has_digit(word)).map(String::from).collect()
+    };
+    // All names may start with a version such as `v2`.
+    let constant = common(names.iter().flatten().map(|name| ids_of(name)));
+    let chosen = usual_keys.into_iter().filter(|key| {
+        let ids = &ids_of(name_of(key)) - &constant;
+        keys.contains(*key) && !ids.is_empty() && ids.is_subset(&sent)
+    });
+    chosen.map(String::from).collect()
 }
 
-/// The words that clients have sent, unless their successful writes differ between two runs.
-pub(super) fn shared_sent_words(runs: [&History; 2]) -> Words {
+/// The words that clients have sent in both runs, unless their successful writes differ.
+fn shared_sent_words(runs: [&History; 2]) -> Words {
     let [own, usual] = runs.map(|run| {
         let confirmed =
             run.requests.iter().filter(|request| run.outcomes[request.call].is_confirmed);
@@ -74,11 +112,5 @@ pub(super) fn shared_sent_words(runs: [&History; 2]) -> Words {
         writes.dedup();
         writes
     });
-    if own == usual { runs[0].sent_words() } else { Words::new() }
-}
-
-/// Whether a name has ids, and each is among the `sent` words.
-pub(super) fn has_sent_ids(name: &str, sent: &Words) -> bool {
-    let mut ids = words::tokens(name).filter(|word| has_digit(word)).peekable();
-    ids.peek().is_some() && ids.all(|id| sent.contains(id))
+    if own == usual { common(runs.map(History::sent_words)) } else { Words::new() }
 }

@@ -100,8 +100,10 @@ fn of_row(table: &Table, row: &Row, run: &History) -> Item {
     };
     for (column, text) in table.columns.iter().zip(row) {
         let Some(text) = text else { continue };
-        item.add(&column.name, value(column, text));
-        if text.starts_with(['{', '[']) {
+        let whole = value(column, text);
+        let is_document = whole.is_document;
+        item.add(&column.name, whole);
+        if is_document {
             let mut leaves = Vec::new();
             add_value(&column.name, text.as_bytes(), &mut leaves);
             for leaf in leaves.iter().filter(|leaf| leaf.path != column.name) {

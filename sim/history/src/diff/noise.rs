@@ -9,6 +9,7 @@ use super::moved::{Ids, MovedIds};
 use super::quotes::{Label, Nouns, Quotes};
 use crate::comparison::{is_generated, replace_words};
 use crate::history::History;
+use crate::state::Value;
 
 /// Within a text, a number with this many digits is taken for a Unix time.
 const TIME_DIGITS_MIN: usize = 10;
@@ -74,7 +75,8 @@ impl Noise {
     }
 
     /// A key or a file may have nothing but a digest, so it keeps the words that look generated.
-    pub(super) fn mask(&self, collection: &CollectionKey, text: &str) -> String {
+    pub(super) fn mask(&self, collection: &CollectionKey, value: &Value) -> String {
+        let text = value.timeless.as_str();
         let is_issued =
             |word: &str| words::numbers(word).any(|number| self.issued.contains(&number));
         if let CollectionKey::Records(_) = collection {
@@ -92,16 +94,18 @@ impl Noise {
             let digits = words::tokens(word).next().map_or(0, str::len);
             is_issued(word) || is_text && digits >= TIME_DIGITS_MIN
         };
-        if !is_text || !self.has_shifted_rows() {
+        let has_shifted_rows = self.has_shifted_rows();
+        if !is_text || !has_shifted_rows && self.moved.is_empty() {
             return replace_words(text, is_noise);
         }
         // The leaves of a document are compared too, each under its name.
-        let has_only_ids = self.quotes == Quotes::Possible || text.starts_with(['{', '[']);
+        let has_only_ids =
+            has_shifted_rows && (self.quotes == Quotes::Possible || value.is_document);
         self.nouns.replace_words(text, |word, label| {
             is_noise(word)
                 || match label {
                     _ if has_only_ids => word.parse::<f64>().is_ok(),
-                    Label::Prefix => true,
+                    Label::Prefix => has_shifted_rows || self.moved.include(None, word),
                     Label::Name(name) => self.moved.include(Some(name), word),
                     Label::None => false,
                 }

@@ -65,13 +65,14 @@ impl<'a> Pairing<'a> {
         };
         // Those with one key cancel first, so that the rest keep theirs.
         pairing.cancel(|entry| (&entry.item.key, &entry.fields));
-        pairing.pair_pinned();
+        let lacking = pairing.pair_pinned();
         pairing.cancel(|entry| &entry.fields);
         if pairing.extra.len() * pairing.missing.len() <= CANDIDATE_PAIRS_MAX {
             pairing.pair_by_fields();
         } else {
             pairing.pair_by_keys();
         }
+        pairing.missing.extend(lacking);
         pairing
     }
 
@@ -91,7 +92,8 @@ impl<'a> Pairing<'a> {
         self.missing = rest(&usual, &own);
     }
 
-    fn pair_pinned(&mut self) {
+    /// Returns those that the run lacks. No other item takes their place.
+    fn pair_pinned(&mut self) -> Vec<&'a Entry> {
         let pinned = self.missing.extract_if(.., |entry| entry.is_pinned);
         let mut pinned: BTreeMap<_, _> = pinned.map(|entry| (&entry.item.key, entry)).collect();
         self.extra.retain(|own| {
@@ -99,7 +101,7 @@ impl<'a> Pairing<'a> {
             self.pairs.extend(usual.map(|usual| Pair { own, usual }));
             usual.is_none()
         });
-        self.missing.extend(pinned.into_values());
+        pinned.into_values().collect()
     }
 
     fn pair_by_fields(&mut self) {

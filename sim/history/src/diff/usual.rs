@@ -130,9 +130,7 @@ impl Usual {
         } else {
             let samples = runs.iter().map(|run| {
                 let values = run.iter().flat_map(|item| item.values_of(name));
-                values
-                    .map(|read| Sample { read, text: noise.mask(&self.key, &read.timeless) })
-                    .collect()
+                values.map(|read| Sample { read, text: noise.mask(&self.key, read) }).collect()
             });
             Precision::candidates(&samples.collect::<Vec<_>>()).into()
         };
@@ -169,9 +167,7 @@ impl Usual {
             let day = precision.day(read);
             let masked = match day {
                 Some(_) => ANY_DAY.into(),
-                None => {
-                    precision.mask(Sample { read, text: noise.mask(&self.key, &read.timeless) })
-                }
+                None => precision.mask(Sample { read, text: noise.mask(&self.key, read) }),
             };
             let day = if is_dated { day.or(read.quoted_day) } else { day };
             Cell { masked, read: Arc::clone(read), day }

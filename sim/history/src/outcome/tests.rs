@@ -170,6 +170,7 @@ fn after_a_gap_only_a_number_with_a_label_is_taken_for_an_id() {
         ("paid#2", "paid#1", ""),
         ("refunded:1000", "refunded:500", "notes.text Replaced"),
         ("seats:2", "seats:1", "notes.text Replaced"),
+        ("[Shop]pay:3000", "[Shop]pay:3500", "notes.text Replaced"),
         ("order:2400", "order:1200", "notes.text Replaced"),
         ("order:2:2400", "order:1:1200", "notes.text Replaced"),
         (r#"{"order":2}"#, r#"{"order":1}"#, ""),
@@ -224,7 +225,7 @@ fn prepared_rows_and_keys_that_clients_name_keep_their_values() {
     };
     let as_keys = |[first, second]: [u8; 2], request: &str| {
         let mut history = run(&[], |script| script.request(request, Link::Works, |_| ""));
-        let records = [("balances:1", first), ("balances:2", second)];
+        let records = [("v9:balances:1", first), ("v9:balances:2", second)];
         let records = records.map(|(name, value)| key(name, &value.to_string()));
         history.state = with_keys(records.into()).state;
         history
@@ -243,6 +244,35 @@ fn prepared_rows_and_keys_that_clients_name_keep_their_values() {
         let racing = baseline([with([0, 10], cause), with([10, 0], cause)]);
         assert!(compare(&own, &racing).is_empty(), "{cause}");
     }
+}
+
+#[test]
+fn a_value_under_another_key_differs_unless_a_gap_explains_that() {
+    let with = |name: &str| {
+        let request = r#"POST /moves {"from":12,"to":31,"row":40}"#;
+        let mut history = run(&[], |script| script.request(request, Link::Works, |_| ""));
+        history.state = with_keys(vec![key(name, "ann")]).state;
+        history
+    };
+    let usual = baseline([with("seat:31"), with("seat:31")]);
+    for (name, is_equal) in [("seat:12", false), ("seat:40", false), ("seat:32", true)] {
+        assert_eq!(compare(&with(name), &usual).is_empty(), is_equal, "{name}");
+    }
+}
+
+#[test]
+fn a_stand_in_may_be_told_an_id_that_a_counter_has_moved() {
+    let with = |id: u8, subject: &str| {
+        let mail = format!(r#"POST /messages {{"subject":"{subject}"}}"#);
+        let mut history = run(&[], |script| {
+            script.call("web", &mail, Link::Works);
+        });
+        history.state = with_keys(vec![key(&format!("order:{id}"), "paid")]).state;
+        history
+    };
+    let usual = baseline([(); 2].map(|()| with(1, "Order 1 has 1 mug")));
+    assert!(compare(&with(2, "Order 2 has 1 mug"), &usual).is_empty());
+    assert!(!compare(&with(2, "Order 2 has 2 mug"), &usual).is_empty());
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use holdover_standin::words;
+use serde::de::IgnoredAny;
 
 use super::leaves::Leaf;
 use super::queues;
@@ -57,6 +58,8 @@ pub struct Value {
     pub(crate) time_s: Option<i64>,
     /// The number of the latest day within its text, unless it is a time or a document.
     pub(crate) quoted_day: Option<i64>,
+    /// Whether it is a JSON object or array, whose leaves are values too.
+    pub(crate) is_document: bool,
     /// Whether it says that some work has failed for good, or waits for a person.
     pub(crate) is_failure: bool,
     /// Whether the user has declared that.
@@ -68,10 +71,21 @@ impl Value {
     pub(crate) fn new(record: &Arc<str>, text: String, now_s: i64, replicas: &[String]) -> Self {
         let timeless = mask_times(&hide_replicas(&text, replicas), now_s);
         let time_s = if timeless == "*" { unix_s(&text) } else { None };
-        let is_prose = timeless != "*" && timeless != text && !text.starts_with(['{', '[']);
+        let is_document =
+            text.starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(&text).is_ok();
+        let is_prose = timeless != "*" && timeless != text && !is_document;
         let quoted_day = if is_prose { latest_time_s(&text, now_s).map(day_at) } else { None };
         let record = Arc::clone(record);
-        Self { record, text, timeless, time_s, quoted_day, is_failure: false, is_declared: false }
+        Self {
+            record,
+            text,
+            timeless,
+            time_s,
+            quoted_day,
+            is_document,
+            is_failure: false,
+            is_declared: false,
+        }
     }
 
     pub(crate) fn is_empty(&self) -> bool {

@@ -52,8 +52,8 @@ impl Trial<'_> {
         let Execution { system, plan, settings, triage, .. } = &self.execution;
         if !settings.is_empty() || self.takeover.is_some() {
             activity.stand_ins.extend(self.facts(run));
-            activity.doubts = self.doubts(run);
         }
+        activity.doubts = self.doubts(run);
         let class = run.finding.as_ref().map(Finding::class);
         activity.diagnosis =
             self.diagnosis.take_if(|diagnosis| class == Some(diagnosis.rule.name()));
