@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use super::host_keys::assert_has;
 use super::light_http::write_script;
 use super::system_files::output;
-use super::{folder, holdover, text};
+use super::{folder, holdover, holdover_with, text};
 
 const FENCE: &str = "[[hosts.routing.routes]]\nrequest = 'PUT /rules/{rule}'\nfence = 'epoch'\n";
 const PAUSE: &str = "freeze worker-1 for 30s before PUT /rules/{id}";
@@ -98,7 +98,7 @@ fn a_record_of_a_job_that_shows_its_attempts_is_an_outcome() {
 #[test]
 fn a_doubt_is_an_outcome_without_a_stand_in_too() {
     require_python!();
-    for (mode, code, expected) in [("forgetful", 1, "REVIEW"), ("careful", 0, "HOLDS")] {
+    for (mode, code, expected) in [("forgetful", 1, "UNDECIDED"), ("careful", 0, "HOLDS")] {
         let folder = folder();
         let system = format!(
             "name = 'roster'\n[hosts.web]\ncommand = ['python3', '-S', 'roster.py', '{mode}']\n\
@@ -107,6 +107,8 @@ fn a_doubt_is_an_outcome_without_a_stand_in_too() {
         fs::write(folder.path().join("holdover.toml"), system).unwrap();
         write_script(folder.path(), "roster.py", include_str!("servers/roster.py"));
         let fault = "lose a response web -> agent after tools/call hand_over";
-        assert_has(&run(&folder, fault, code), expected);
+        let run = holdover_with(folder.path(), &["run", "--fault", fault], &[]);
+        assert_has(&text(&run.stdout), expected);
+        assert_eq!(run.status.code(), Some(code));
     }
 }

@@ -83,8 +83,13 @@ pub(super) fn chosen_keys<'a>(
         [&own_keys, &usual_keys].map(|side| Vec::from_iter(side.iter().map(|key| name_of(key))));
     // After a gap, a key means another item in each run.
     let [higher, _] = renumbered(names.clone());
-    let is_gap = |id: &i64| !sent.contains(&id.to_string()) || moved.include(None, &id.to_string());
-    if higher.iter().any(is_gap) {
+    let is_gap = |id: String| {
+        let mut new_keys = own_keys.difference(&usual_keys);
+        !sent.contains(&id)
+            || moved.include(None, &id)
+            || new_keys.any(|key| words::contains_whole(key, &id) && is_made_up(&id, key, runs[0]))
+    };
+    if higher.iter().map(i64::to_string).any(is_gap) {
         return Words::new();
     }
     let ids_of = |name: &str| -> Words {
@@ -97,6 +102,14 @@ pub(super) fn chosen_keys<'a>(
         keys.contains(*key) && !ids.is_empty() && ids.is_subset(&sent)
     });
     chosen.map(String::from).collect()
+}
+
+/// Whether the request before the first write to a key of Redis lacks an id. Another may have that number by chance.
+fn is_made_up(id: &str, key: &str, run: &History) -> bool {
+    run.writers_of_key(key).first().is_some_and(|write| {
+        let request = run.requests.iter().rfind(|request| request.call < *write);
+        request.is_none_or(|request| !request.tokens.contains(id))
+    })
 }
 
 /// The words that clients have sent in both runs, unless their successful writes differ.

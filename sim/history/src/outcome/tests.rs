@@ -261,6 +261,22 @@ fn a_value_under_another_key_differs_unless_a_gap_explains_that() {
 }
 
 #[test]
+fn a_gap_among_keys_may_have_a_number_that_another_request_has() {
+    let with = |id: u8| {
+        let mut history = run(&[], |script| {
+            script.request(r#"POST /orders {"mugs":1}"#, Link::Works, |script| {
+                script.command("web", &format!("SET order:{id} paid"), 1);
+                ""
+            });
+            script.request(r#"POST /wishes {"mugs":2}"#, Link::Works, |_| "");
+        });
+        history.state = with_keys(vec![key(&format!("order:{id}"), "paid")]).state;
+        history
+    };
+    assert!(compare(&with(2), &baseline([with(1), with(1)])).is_empty());
+}
+
+#[test]
 fn a_stand_in_may_be_told_an_id_that_a_counter_has_moved() {
     let with = |id: u8, subject: &str| {
         let mail = format!(r#"POST /messages {{"subject":"{subject}"}}"#);
