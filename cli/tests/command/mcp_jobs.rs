@@ -92,7 +92,11 @@ fn the_recorded_failure_of_a_job_excuses_no_other_job() {
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_record_of_a_job_that_shows_its_attempts_is_an_outcome() {
     let folder = routing("shows-attempts", FENCE);
-    super::lost_work::assert_undecided(folder.path(), LOSS, "The result of list_jobs has `repeated`");
+    super::lost_work::assert_undecided(
+        folder.path(),
+        LOSS,
+        "The result of list_jobs has `repeated`",
+    );
 }
 
 #[test]
