@@ -151,6 +151,7 @@ fn any_start_time_that_fails_without_faults_is_the_first_run() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_kill_between_two_keyed_effects_repeats_a_key_from_a_counter() {
     require_python!();
     let shop = |variables: &str| {

@@ -68,6 +68,7 @@ fn sites_have_the_depth_of_their_cause() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_first_plan_loses_the_write_after_the_effect() {
     require_python!();
     let failure =
@@ -115,6 +116,7 @@ fn a_quick_sweep_tries_one_fault_for_each_outcome_and_starts_the_deeper_ones() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_write_that_was_not_awaited_is_held_back_while_its_sender_dies() {
     require_python!();
     let folder = shop("early", "'late', 'kill'", false);
@@ -125,6 +127,7 @@ fn a_write_that_was_not_awaited_is_held_back_while_its_sender_dies() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_first_plans_hold_back_the_write_that_a_later_one_supersedes() {
     require_python!();
     let sweep = |variant: &str, command: &str, code| {
@@ -206,6 +209,7 @@ fn a_chosen_depth_must_be_finished_by_a_sweep_or_its_shards() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_focus_selects_sites_by_label_or_host() {
     require_python!();
     let folder = shop("after", "'lose-request'", false);

@@ -79,6 +79,7 @@ fn a_retry_that_buys_again_does_not_settle_the_first_charge() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_job_must_not_give_up_a_row_whose_effect_has_landed() {
     require_python!();
     let [bug, fix] = runs("refund", "lose a response outside -> bank at POST /refunds");
@@ -88,6 +89,7 @@ fn a_job_must_not_give_up_a_row_whose_effect_has_landed() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn only_the_effect_of_a_start_up_is_an_outcome_after_a_restart() {
     require_python!();
     let [bug, fix] = runs("notice", "kill bank, restart after 1s after POST /notice");

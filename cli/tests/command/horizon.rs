@@ -105,6 +105,7 @@ impl Jobs {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_fault_reaches_a_job_that_starts_in_the_night() {
     require_python!();
     let jumps = "all clocks jumped ahead by";

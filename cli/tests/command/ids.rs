@@ -33,6 +33,7 @@ fn shop(bug: &str, rest: &str) -> TempDir {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_counter_repeats_an_id_after_a_restart() {
     const RESTART: &str = "kill shop, restart after 1s at 7s";
     require_python!();

@@ -129,6 +129,7 @@ fn outside(jobs: &str, rest: &str) -> TempDir {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_entry_that_accepts_two_bugs_is_told_the_exact_ones() {
     require_python!();
     for (jobs, sites) in [

@@ -82,6 +82,7 @@ fn a_swallowed_error_loses_work() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_error_that_is_returned_or_recorded_loses_nothing() {
     require_python!();
     let holds = "rule work-finishes: holds";

@@ -150,6 +150,7 @@ fn a_value_of_the_shell_is_referred_to() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_preset_gets_private_names_and_settings() {
     let compose = "services: {db: {image: 'postgres:$TAG', command: -c cluster_name=$TAG, environment: [POSTGRES_USER]}}";
     let variables =

@@ -90,6 +90,7 @@ fn assert_sweep(folder: &Path, code: i32, parts: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_later_request_loses_an_earlier_ones_update_of_a_file() {
     require_python!();
     let parts = ["`POST /deposit` (A) and `POST /rename` (B) raced", "this run | 7 | Ann | 0 "];
@@ -155,6 +156,7 @@ fn webhooks_are_reordered_without_a_database() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_handler_without_the_lock_is_named() {
     if is_installed(Postgres::new().locate()) {
         let fault = "race web -> db with rival 1 at INSERT jobs";
@@ -167,6 +169,7 @@ fn the_handler_without_the_lock_is_named() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_name_of_a_table_hides_no_race() {
     require_python!();
     for (mode, code, part) in [

@@ -58,6 +58,7 @@ fn a_retry_doubles_a_row_and_the_report_shows_it_safely() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_table_of_racing_clients_is_compared() {
     require_python!();
     let note = "compared the values of `jobs.revision` on web, but not which row has each";
@@ -74,6 +75,7 @@ fn the_table_of_racing_clients_is_compared() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn settings_accept_rows_and_a_misspelt_one_gets_a_warning() {
     require_python!();
     let parts = ["the settings of shop name `ordres`, but it has no such table"];
@@ -131,6 +133,7 @@ fn work_that_a_crash_interrupts_is_unfinished() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn neither_a_log_line_nor_a_new_file_hides_what_a_crash_has_lost() {
     require_python!();
     let kill = "kill shop, restart after 1s at 1.2s";
@@ -139,6 +142,7 @@ fn neither_a_log_line_nor_a_new_file_hides_what_a_crash_has_lost() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_saved_plan_still_tests_its_rule_after_the_fix() {
     require_python!();
     let broken = shop("", "");

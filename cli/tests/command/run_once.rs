@@ -106,6 +106,7 @@ fn a_failure_is_reported_and_saved_and_its_fault_line_can_be_pasted() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_passing_plan_is_stale_once_its_site_has_gone() {
     require_python!();
     let folder = shop();

@@ -97,6 +97,7 @@ fn a_source_map_leads_to_typescript() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_byte_order_mark_moves_no_line_of_a_module() {
     if !has("node") {
         return;

@@ -270,6 +270,7 @@ fn two_writers(server: &'static str, is_opaque: bool, environment: Environment) 
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_overwrite_is_stale_only_if_it_was_accepted_first() {
     holds(two_writers("api", false, Environment::default()));
     for is_opaque in [false, true] {

@@ -181,6 +181,7 @@ fn a_second_payment_through_checkout_is_a_duplicate() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_buyer_pays_once_if_only_one_of_two_sessions_arrives() {
     require_python!();
     for fault in ["duplicate a request user -> web", "truncate a response web -> user"] {

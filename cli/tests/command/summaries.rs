@@ -55,6 +55,7 @@ fn a_clean_sweep_is_short_unless_it_is_verbose() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_remedy_and_the_code_are_those_of_the_cause() {
     require_python!();
     let folder = shop("");

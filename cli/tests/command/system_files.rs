@@ -293,6 +293,7 @@ fn init_writes_a_schema_and_replaces_no_system_file() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_system_of_init_charges_twice_without_its_key() {
     require_python!();
     let folder = folder();

@@ -77,6 +77,7 @@ fn a_key_counts_wherever_it_is() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn another_field_and_an_issued_client_token_are_no_keys() {
     require_python!();
     for mode in ["nowhere", "client-token logs-in", "fixed-token"] {

@@ -83,6 +83,7 @@ fn assert_twins([bug, twin]: [TempDir; 2], fault: &str, parts: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_early_webhook_is_among_the_first_faults() {
     require_python!();
     let parts =
@@ -160,6 +161,7 @@ fn github_neither_repeats_nor_is_blamed_for_a_lost_delivery() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_row_that_waits_for_a_person_excuses_its_missing_effect() {
     require_python!();
     let systems = [provided("once", ""), provided("once", "")];
@@ -199,6 +201,7 @@ fn a_tests_failed_webhook_is_delivered_again_if_it_is_signed_or_listed() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_webhook_is_sent_for_a_test_that_has_given_up() {
     require_python!();
     let fault = ["run", "--fault", "lose a response web -> test at POST /subscribe"];

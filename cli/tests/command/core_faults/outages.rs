@@ -72,6 +72,7 @@ fn a_status_is_tried_although_two_others_had_the_same_result() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_termination_is_skipped_only_where_it_repeats_a_kill() {
     require_python!();
     let [_, fix] = finds("stop", FAKE, "'kill', 'terminate'", 10, "--no-shrink");
