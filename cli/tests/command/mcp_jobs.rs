@@ -92,14 +92,11 @@ fn the_recorded_failure_of_a_job_excuses_no_other_job() {
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_record_of_a_job_that_shows_its_attempts_is_an_outcome() {
     let folder = routing("shows-attempts", FENCE);
-    super::lost_work::assert_undecided(
-        folder.path(),
-        LOSS,
-        "The result of list_jobs has `repeated`",
-    );
+    super::lost_work::assert_undecided(folder.path(), LOSS, "attempts");
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_doubt_is_an_outcome_without_a_stand_in_too() {
     require_python!();
     for (mode, code, expected) in [("forgetful", 1, "UNDECIDED"), ("careful", 0, "HOLDS")] {

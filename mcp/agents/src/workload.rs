@@ -152,7 +152,7 @@ impl Workload {
                 listing.clone(),
                 Arc::clone(install),
                 invisible.cloned().collect(),
-                survey.job_time(),
+                survey.time_to_finish(),
             )));
         }
         self.survey = Arc::new(survey);

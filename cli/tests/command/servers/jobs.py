@@ -29,7 +29,7 @@ def handle(path, body):
     waiting = [job for job in jobs.values() if not job.get("done")]
     if path == "/claim" and waiting and lease["until"] < time.monotonic():
         lease.update(epoch=lease["epoch"] + 1, until=time.monotonic() + 5)
-        waiting[0]["claim"] = "repeated" if "claim" in waiting[0] else "first"
+        waiting[0]["attempts"] = waiting[0].get("attempts", 0) + 1
         return waiting[0] | {"epoch": lease["epoch"]}
     if path in ("/finish", "/fail") and body["epoch"] == lease["epoch"]:
         jobs[body["upstream"]]["done"] = True

@@ -47,11 +47,11 @@ pub(super) fn compare(
         let permuted = texts.iter().filter(|text| {
             is_line && **text != observed.text && words::are_permuted(text, &observed.text)
         });
-        let permuted: BTreeSet<_> = permuted.collect();
-        let lists: BTreeSet<_> = permuted.iter().map(|text| items(text)).collect();
+        let permuted: Vec<_> = permuted.collect();
+        let has_usual_items = permuted.iter().any(|text| items(text) == items(&observed.text));
         let mut doubt = None;
         // The later samples are days ahead, so a date that equals theirs may still be wrong.
-        if texts[0] == observed.text || lists.len() > 1 || lists.contains(&items(&observed.text)) {
+        if texts[0] == observed.text || has_usual_items {
             agreement.is_compared = true;
         } else if let Some(text) = permuted.first() {
             agreement.is_compared = true;
@@ -92,7 +92,7 @@ fn items(line: &str) -> Vec<Vec<&str>> {
     items
 }
 
-/// Describes how a result differs from `samples` whose rows vary, as when a job is unfinished in one of them. Only the
+/// Describes how a result differs from `samples` whose rows vary, as when a record has expired in one of them. Only the
 /// words without a digit count then, and the calls that are named.
 fn unusual_words(samples: &[&str], observed: &str) -> Option<String> {
     let words_of = |text: &str| -> BTreeSet<String> {
@@ -155,7 +155,8 @@ mod tests {
         assert!(is_reviewed(&["ann has 5 and bob has 0"], "ann has 0 and bob has 5"));
         assert!(is_reviewed(&["ann, paid; bob, open"], "ann, open; bob, paid"));
         assert!(is_reviewed(&["ann paid, bob open", "bob open, ann paid"], "ann open, bob paid"));
-        assert!(!is_reviewed(&["a b c", "b a c"], "c a b"));
+        assert!(is_reviewed(&["ann 5 bob 0", "bob 0 ann 5"], "ann 0 bob 5"));
+        assert!(!is_reviewed(&["ann 5 bob 0", "bob 0 ann 5"], "bob 0 ann 5"));
         assert_eq!(doubt(&["ann: paid"], "ann: open"), None);
     }
 }

@@ -89,6 +89,7 @@ impl Search<'_> {
         if matches!(&explanation, Explanation::Permitted(first) if !first.doubts.is_empty()) {
             for (_, sequence) in &permitted {
                 if let Ok(Ok(agreement)) = self.compare(sequence, self.observed)
+                    && agreement.is_compared
                     && agreement.doubts.is_empty()
                 {
                     return Explanation::Permitted(agreement);
@@ -96,11 +97,6 @@ impl Search<'_> {
             }
         }
         explanation
-    }
-
-    /// Whether a sequence produces the observed state, with at least one value that was compared.
-    fn produces_state(&mut self, sequence: &[usize]) -> Result<bool, Obstacle> {
-        Ok(self.compare(sequence, self.observed)?.is_ok_and(|agreement| agreement.is_compared))
     }
 
     /// Tries the other sequences, for a state that has a `difference` from the likeliest.
@@ -124,7 +120,8 @@ impl Search<'_> {
             for (_, sequence) in sequences {
                 for (calls, repeated) in self.repeats(sequence).into_iter().take(repeats_left) {
                     repeats_left -= 1;
-                    if self.produces_state(&repeated)? {
+                    if self.compare(&repeated, self.observed)?.is_ok_and(|found| found.is_compared)
+                    {
                         return Ok(Explanation::Repeated(calls, difference));
                     }
                 }

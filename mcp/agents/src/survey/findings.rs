@@ -155,6 +155,11 @@ impl Survey {
         (2 * self.job_delay).clamp(SETTLE, JOB_TIME_MAX)
     }
 
+    /// The time after which all work is done without faults. No write shows the end of a job that changes only the state.
+    pub(crate) fn time_to_finish(&self) -> Duration {
+        if self.has_jobs { JOB_TIME_MAX } else { SETTLE }
+    }
+
     /// The number of writes to stand-ins that a job makes for a tool.
     pub(crate) fn deferred_writes(&self, tool: &str) -> usize {
         let deferred = self.usages_of(tool).filter(|usage| usage.is_deferred);

@@ -14,7 +14,7 @@ use crate::evidence::Secrets;
 use crate::fault::{ClockRange, PlannedFault, Trigger};
 use crate::stand_in::facts::Facts;
 use crate::wire::{Anchors, Call};
-use crate::world::Record;
+use crate::world::{Record, RecordedRequest};
 
 /// The standard output of each `same-result` rule's command.
 pub(crate) type Outputs = BTreeMap<String, String>;
@@ -53,6 +53,8 @@ pub(crate) struct Rehearsal {
     /// The faults that stall the worker. The first names its host.
     pub(crate) stall: Vec<PlannedFault>,
     pub(crate) interludes: Vec<Interlude>,
+    /// The request whose handler stalls, if any, with the time at which its client sends it.
+    pub(crate) request: Option<(RecordedRequest, u64)>,
     pub(crate) succession: Succession,
     /// The fault that holds the successor while it works, and a time by which that has begun.
     pub(crate) hold: PlannedFault,
@@ -70,7 +72,7 @@ pub(crate) struct Rehearsal {
 }
 
 /// What holdover has done during a stall, and must do in each repetition of it.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) enum Interlude {
     Skip(Skip),
     ClientsStop {
@@ -83,6 +85,10 @@ pub(crate) enum Interlude {
     LogsAreRead {
         at_ns: u64,
     },
+    RivalIsSent {
+        at_ns: u64,
+        request: RecordedRequest,
+    },
 }
 
 /// A jump of all clocks over idle time.
@@ -93,12 +99,13 @@ pub(crate) struct Skip {
 }
 
 impl Interlude {
-    pub(crate) fn at_ns(self) -> u64 {
+    pub(crate) fn at_ns(&self) -> u64 {
         let (Self::Skip(Skip { at_ns, .. })
         | Self::ClientsStop { at_ns }
         | Self::KeyLogsStart { at_ns }
-        | Self::LogsAreRead { at_ns }) = self;
-        at_ns
+        | Self::LogsAreRead { at_ns }
+        | Self::RivalIsSent { at_ns, .. }) = self;
+        *at_ns
     }
 }
 

@@ -270,8 +270,9 @@ impl Stopped<'_> {
                 return true;
             }
         }
-        // All jobs share the keys of a queue, so those say nothing.
-        let is_ending = self.later.iter().any(|step| step.site_name() == write.site_name());
+        let is_ending = self.later.iter().any(|step| {
+            step.site_name() == write.site_name() || self.write_same_entry([step, write])
+        });
         let works = self.history.works();
         let is_chosen =
             names_work(index, self.history) || vocabulary.is_always_idle(write) && is_worker;
@@ -279,6 +280,21 @@ impl Stopped<'_> {
         let is_claimed_again =
             claims.any(|claim| claim > index && self.is_earlier_step(&self.steps[claim]));
         (is_ending || is_chosen && !self.is_earlier_step(write)) && !is_claimed_again
+    }
+
+    /// Whether two commands write one key of Redis for the same thing that a client has named, as `HSET runs sales ok` and
+    /// `HSETNX runs sales missed` do. All jobs share the keys of a queue, so a key alone says nothing.
+    fn write_same_entry(&self, calls: [&Step<'_>; 2]) -> bool {
+        if !calls.iter().all(|call| call.delivery.store == Some(Store::Other) && call.writes) {
+            return false;
+        }
+        let [own_keys, other_keys] = calls.map(|call| -> BTreeSet<_> {
+            call.key_accesses().into_iter().map(|access| access.key).collect()
+        });
+        let keys = Vec::from_iter(&own_keys & &other_keys);
+        let shared = &(&words_of(&calls[0].sent) & &words_of(&calls[1].sent)) - &words_of(&keys);
+        let given = self.history.sent_words();
+        !keys.is_empty() && shared.iter().any(|word| is_name(word) && given.contains(word))
     }
 
     /// Whether a job was started again after an operation, and has skipped the missing write. Its steps then

@@ -9,14 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::attempts::Attempts;
+use super::item_claims::KEY_CHANGES_MAX;
 use super::jobs::{Jobs, Stall};
 use crate::changes::{ItemId, KeyChanges, StoreChange};
 use crate::history::History;
 use crate::state::is_of_member;
 use crate::work::claims::Claim;
-
-/// Each change of a key has two whole values. A log with more is not used.
-const KEY_CHANGES_MAX: usize = 5_000;
 
 /// A row, a key or one member of a key.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,17 +1,21 @@
 //! The jobs of a fault-free run, and the steps before which their workers can stall.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use holdover_wire::Change;
 
 use super::attempts::Attempts;
+use super::item_claims::{ItemClaim, RivalRequests};
+use super::leader::pending_renewal;
 use super::lease_request::final_values;
+use crate::cause::Rhythm;
 use crate::comparison::is_generated;
 use crate::history::History;
 use crate::operation::{Kind, Operation};
 use crate::text::Words;
 use crate::work::claims::{Claim, claims};
-use crate::work::habits::{Habit, Habits};
+use crate::work::habits::{Habit, Habits, is_of_server};
 use crate::work::logged_claims;
 use crate::work::messages::{Messages, NamedWords, Target};
 
@@ -19,6 +23,14 @@ use crate::work::messages::{Messages, NamedWords, Target};
 pub struct Jobs<'a> {
     pub(super) usual: Attempts<'a>,
     pub(super) habits: Habits,
+    /// Only takeovers need these.
+    unpolled: OnceLock<Unpolled>,
+}
+
+/// The attempts that no poll has brought a job for.
+struct Unpolled {
+    items: Vec<ItemClaim>,
+    renewal: Option<Claim>,
 }
 
 /// A step of a job, as indices of operations in the fault-free run.
@@ -43,7 +55,50 @@ impl<'a> Jobs<'a> {
         }
         let queues = claims.iter().map(|claim| Target::of(&history.operations[claim.call]));
         habits.learn_workers(history, &queues.collect());
-        Self { usual: Attempts { history, messages, claims }, habits }
+        Self { usual: Attempts { history, messages, claims }, habits, unpolled: OnceLock::new() }
+    }
+
+    fn unpolled(&self) -> &Unpolled {
+        self.unpolled.get_or_init(|| Unpolled {
+            items: ItemClaim::all(&self.usual),
+            renewal: pending_renewal(&self.usual, &self.habits),
+        })
+    }
+
+    /// The attempt that has a step.
+    fn attempt_at(&self, step: usize) -> Option<&Claim> {
+        self.usual.attempt_of(step).or_else(|| {
+            let Unpolled { items, renewal } = self.unpolled();
+            let mut all = renewal.iter().chain(items.iter().map(|item| &item.attempt));
+            all.find(|attempt| attempt.steps.contains(&step))
+        })
+    }
+
+    pub(super) fn item_claim(&self, stall: Stall) -> Option<&ItemClaim> {
+        if self.is_polled(stall) || self.is_renewal(stall) {
+            return None;
+        }
+        self.unpolled().items.iter().find(|item| item.attempt.steps.contains(&stall.step))
+    }
+
+    /// Whether a poll or a delivery has brought the stalled job. Otherwise only a successor shows that there is a claim.
+    pub fn is_polled(&self, stall: Stall) -> bool {
+        self.usual.attempt_of(stall.step).is_some()
+    }
+
+    /// Whether a leader stalls between two terms.
+    pub(super) fn is_renewal(&self, stall: Stall) -> bool {
+        !self.is_polled(stall) && self.habits.is_election(self.usual.call(stall.step))
+    }
+
+    /// `None` unless a handler stalls.
+    pub fn rival_requests(&self, stall: Stall) -> Option<&RivalRequests> {
+        self.item_claim(stall)?.requests.as_ref()
+    }
+
+    /// Whether a successor does the same job, and so can be held before the same step.
+    pub fn is_repeated_by_successor(&self, stall: Stall) -> bool {
+        !self.is_renewal(stall) && self.rival_requests(stall).is_none()
     }
 
     /// The attempts of another run of this workload.
@@ -63,20 +118,32 @@ impl<'a> Jobs<'a> {
 
     /// The stall before a call, if that is a step of a job.
     pub fn stall_at(&self, step: usize) -> Option<Stall> {
-        Some(Stall { claim: self.usual.attempt_of(step)?.call, step })
+        Some(Stall { claim: self.attempt_at(step)?.call, step })
     }
 
     /// For each job that has a new request, the stalls before the first occurrence of each such request.
     pub fn stalls(&self) -> Vec<Vec<Stall>> {
+        self.stalls_of(self.usual.claims.iter().map(|claim| (claim, claim.steps.clone())))
+    }
+
+    /// The same for the attempts that are not [polled](Self::is_polled).
+    pub fn unpolled_stalls(&self) -> Vec<Vec<Stall>> {
+        let Unpolled { items, renewal } = self.unpolled();
+        let items =
+            items.iter().map(|item| (&item.attempt, item.telling_steps(self.usual.history)));
+        self.stalls_of(renewal.iter().map(|claim| (claim, claim.steps.clone())).chain(items))
+    }
+
+    fn stalls_of<'b>(&self, all: impl Iterator<Item = (&'b Claim, Vec<usize>)>) -> Vec<Vec<Stall>> {
         let mut seen = BTreeSet::new();
-        let jobs = self.usual.claims.iter().map(|claim| {
-            let steps = claim.steps.iter().copied().filter(|step| {
+        let jobs = all.map(|(claim, steps)| {
+            let steps = steps.into_iter().filter(|step| {
                 let call = self.usual.call(*step);
                 call.kind == Kind::Call
                     && !self.holds_locks(claim, *step)
                     && seen.insert(Target::of(call))
             });
-            steps.map(|step| Stall { claim: claim.call, step }).collect::<Vec<_>>()
+            steps.filter_map(|step| self.stall_at(step)).collect::<Vec<_>>()
         });
         jobs.filter(|stalls| !stalls.is_empty()).collect()
     }
@@ -99,8 +166,7 @@ impl<'a> Jobs<'a> {
     }
 
     pub(super) fn attempt(&self, stall: Stall) -> &Claim {
-        let own = self.usual.claims.iter().find(|claim| claim.call == stall.claim);
-        own.expect("a stall comes from these jobs")
+        self.attempt_at(stall.step).expect("a stall comes from these jobs")
     }
 
     /// The latest request that has made or kept the stalled worker the leader, if it is one.
@@ -112,6 +178,9 @@ impl<'a> Jobs<'a> {
 
     /// Whether the attempt has written anything for its job before it stalls, as it must to hold a lease of its own.
     pub fn follows_write(&self, stall: Stall) -> bool {
+        if !self.is_polled(stall) {
+            return true;
+        }
         let election = self.election(stall);
         if election.is_none() && self.usual.asks_for_next_job(stall.step) {
             return false;
@@ -159,6 +228,9 @@ impl<'a> Jobs<'a> {
 
     /// The hosts and threads that poll as the stalled worker does, itself included.
     pub fn pollers(&self, stall: Stall) -> BTreeSet<(&str, Option<u64>)> {
+        if let Some(item) = self.item_claim(stall) {
+            return item.claimants(self.usual.history);
+        }
         let target = Target::of(self.usual.call(self.election(stall).unwrap_or(stall.claim)));
         let polls = self.usual.history.operations.iter().filter(|call| Target::of(call) == target);
         polls.map(|call| (&*call.host.name, call.thread)).collect()
@@ -166,7 +238,13 @@ impl<'a> Jobs<'a> {
 
     /// The time from a stall's claim to the last step of any job.
     pub fn remaining_ns(&self, stall: Stall) -> u64 {
-        let calls = self.usual.claims.iter().flat_map(Claim::calls);
+        let mut attempts = Vec::from_iter(&self.usual.claims);
+        if let Some(own) = self.item_claim(stall) {
+            let items = self.unpolled().items.iter();
+            let jobs = items.filter(|item| item.requests.is_none());
+            attempts.extend(jobs.chain([own]).map(|item| &item.attempt));
+        }
+        let calls = attempts.into_iter().flat_map(Claim::calls);
         let end_ns = calls.map(|call| self.usual.call(call).end_ns()).max().unwrap_or(0);
         end_ns.saturating_sub(self.usual.call(stall.claim).end_ns())
     }
@@ -188,8 +266,15 @@ impl<'a> Jobs<'a> {
         let steps = run.steps();
         let attempts = self.attempts_in(run);
         let calls = attempts.claims.iter().flat_map(Claim::calls);
-        let news = calls.filter(|call| steps[*call].rhythm != crate::cause::Rhythm::Periodic);
+        let news = calls.filter(|call| steps[*call].rhythm != Rhythm::Periodic);
         news.map(|call| attempts.call(call).end_ns()).max().unwrap_or(0)
+    }
+
+    /// The same for any call of a server, whichever attempt it belongs to.
+    pub fn last_call_ns(run: &History) -> u64 {
+        let steps = run.steps().into_iter();
+        let news = steps.filter(|step| is_of_server(step) && step.rhythm != Rhythm::Periodic);
+        news.map(|step| step.end_ns()).max().unwrap_or(0)
     }
 
     /// The generated words by which only this host names itself: it sends them outside its jobs.

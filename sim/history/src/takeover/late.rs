@@ -87,6 +87,8 @@ pub(super) struct OldAttempt<'a> {
     pub(super) calls: Vec<LateCall>,
     /// Its changes on each Redis server whose log shows them all, by that host's name.
     pub(super) key_changes: BTreeMap<Arc<str>, Vec<StoreChange>>,
+    /// Its changes of rows on the worker's own disk, as far as they are known.
+    pub(super) disk_changes: Vec<StoreChange>,
 }
 
 impl<'a> OldAttempt<'a> {
@@ -98,7 +100,7 @@ impl<'a> OldAttempt<'a> {
     ) -> Self {
         let run = rivals.run;
         let mut calls = Vec::<LateCall>::new();
-        let roots = own_calls(rivals, succession, resumed_ns);
+        let (roots, disk_changes) = own_steps(rivals, succession, resumed_ns);
         for (index, call) in run.history.operations.iter().enumerate() {
             let handlers = &run.history.acts()[index].handlers;
             let cause = calls.iter().rfind(|late| handlers.contains(&late.index));
@@ -113,7 +115,7 @@ impl<'a> OldAttempt<'a> {
             calls.push(LateCall { index, root, at_destination });
         }
         let key_changes = key_changes(run.history, &calls, resumed_ns);
-        Self { run, resumed_ns, calls, key_changes }
+        Self { run, resumed_ns, calls, key_changes, disk_changes }
     }
 
     pub(super) fn own_call(&self, index: usize) -> Option<LateCall> {
@@ -197,10 +199,23 @@ impl Jobs<'_> {
     pub fn has_given_up(&self, succession: &Succession, run: &History, resumed_ns: u64) -> bool {
         let run = &self.attempts_in(run);
         let rivals = Rivals { jobs: self, stall: succession.stall, run };
-        match own_calls(&rivals, succession, resumed_ns)[..] {
+        match own_steps(&rivals, succession, resumed_ns).0[..] {
             [stalled] => matches!(run.call(stalled).delivery.served, Some(ResponseClass::Error(_))),
             _ => false,
         }
+    }
+}
+
+/// The worker's own calls, and its [changes on its disk](OldAttempt::disk_changes).
+fn own_steps(
+    rivals: &Rivals<'_>,
+    succession: &Succession,
+    resumed_ns: u64,
+) -> (Vec<usize>, Vec<StoreChange>) {
+    let Rivals { jobs, stall, run } = rivals;
+    match jobs.item_claim(*stall) {
+        Some(item) => item.late_steps(jobs.usual.history, stall.step, run.history, resumed_ns),
+        None => (own_calls(rivals, succession, resumed_ns), Vec::new()),
     }
 }
 

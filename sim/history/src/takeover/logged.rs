@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::late::{Evidence, LateChange, OldAttempt, OwnChange};
+use super::late::{Evidence, LateCall, LateChange, OldAttempt, OwnChange};
 use super::on_disk::Twin;
 use crate::changes::{ItemId, StoreChange, Version, version_of_row};
 use crate::check::NotJudged;
@@ -23,6 +23,12 @@ impl OldAttempt<'_> {
     ) -> Result<Vec<LateChange>, NotJudged> {
         let mut own = self.changes_by_calls();
         own.extend(self.changes_on_disks(twin)?);
+        own.extend(self.disk_changes.iter().map(|change| OwnChange {
+            change: change.clone(),
+            call: LateCall { at_destination: None, ..self.calls[0] },
+            evidence: Evidence::Exclusive,
+            is_during_call: false,
+        }));
         let items = group(own.iter().enumerate(), |(place, own)| {
             let StoreChange { store, collection, item, .. } = &own.change;
             // Nothing shows which changes of a table without a key belong together.

@@ -5,7 +5,7 @@
 //!
 //! | Question | Module |
 //! | --- | --- |
-//! | Before which steps can a worker stall? | [`jobs`] |
+//! | Before which steps can a worker stall? | [`jobs`], with [`item_claims`] if no poll starts its attempt, and [`leader`] |
 //! | Has another attempt claimed the same work, and where can it be held? | [`succession`], with [`held_items`] or [`named_jobs`], and [`listed`] if a poll lists several jobs |
 //! | Which calls does the old attempt still make? | [`late`] |
 //! | Does a late call ask for a new lease, or end the old job? | [`lease_request`] |
@@ -17,8 +17,10 @@
 mod attempts;
 mod claimed_cells;
 mod held_items;
+mod item_claims;
 mod jobs;
 mod late;
+mod leader;
 mod lease_request;
 mod listed;
 mod logged;
@@ -32,6 +34,7 @@ mod unlogged;
 mod verdict;
 
 pub(crate) use claimed_cells::ClaimedCell;
+pub use item_claims::RivalRequests;
 pub use jobs::{Jobs, Stall};
-pub use succession::{Rehearsed, Succession, stop_before_ns};
+pub use succession::{ClaimOrigin, Rehearsed, Succession, stop_before_ns};
 pub use verdict::{Experiment, FieldChange, Scenes, StaleBreach, StaleEffect, Verdict, judge};

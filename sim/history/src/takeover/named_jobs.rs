@@ -13,7 +13,7 @@ use crate::work::messages::NamedWords;
 pub(super) struct NamedJobs(Vec<(usize, NamedWords)>);
 
 impl NamedJobs {
-    pub(super) fn of(Jobs { usual, habits }: &Jobs<'_>) -> Self {
+    pub(super) fn of(Jobs { usual, habits, .. }: &Jobs<'_>) -> Self {
         let all: Vec<_> = usual.claims.iter().map(|one| words_of(usual, one, usize::MAX)).collect();
         let mut seen = NamedWords::new();
         let mut shared = NamedWords::new();

@@ -64,6 +64,8 @@ pub(super) struct Comparison<'a> {
     pub(super) twin: &'a Snapshot,
     /// The end of the rehearsal, in which the successor is not held either.
     pub(super) unheld: &'a Snapshot,
+    /// The ends of further runs that the result may equal.
+    pub(super) orders: &'a [Snapshot],
     /// The ends of fault-free runs.
     pub(super) usual: &'a [Snapshot],
     pub(super) replicas: &'a [String],
@@ -117,14 +119,17 @@ impl Comparison<'_> {
         }
         let [own, twin, unheld] =
             [self.own, self.twin, self.unheld].map(|end| self.fields(end, collection, key));
+        let orders: Vec<_> =
+            self.orders.iter().map(|end| self.fields(end, collection, key)).collect();
         let fields: BTreeSet<_> = own.keys().chain(twin.keys()).collect();
         let mut cells = Vec::new();
         for field in fields {
             let [own, twin, unheld] = [&own, &twin, &unheld].map(|item| values(item, field));
             let is_like =
                 |other: &[Value]| other.len() == own.len() && only_in(own, other).is_empty();
+            let has_order = orders.iter().any(|item| is_like(values(item, field)));
             // The hold may have cost the twin's successor its attempt.
-            if !is_like(twin) && !is_like(unheld) {
+            if !is_like(twin) && !is_like(unheld) && !has_order {
                 let without = only_in(twin, own);
                 cells.push(Cell { collection, key, field, own: only_in(own, twin), without });
             }

@@ -9,6 +9,8 @@
 //!   been refused to another, and the later attempt is granted that request too.
 //! * Its host has become the *leader* in the place of the stalled one.
 //!
+//! An attempt that no poll has started has [its own test](super::item_claims).
+//!
 //! The run must repeat the fault-free one up to the stall.
 
 use std::cell::OnceCell;
@@ -17,6 +19,7 @@ use holdover_wire::ResponseClass;
 
 use super::attempts::Attempts;
 use super::held_items::{HeldParts, WrittenParts};
+use super::item_claims::{ItemClaim, Retaken};
 use super::jobs::{Jobs, Stall};
 use super::lease_request::LeaseRequest;
 use super::listed::ListedJobs;
@@ -43,10 +46,22 @@ pub enum Rehearsed {
     Nothing,
 }
 
+/// What both attempts of a takeover have claimed with.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ClaimOrigin {
+    /// A request of a worker.
+    Call,
+    /// This write to the worker's own disk. The calls of the claims are then the first steps after them.
+    Disk(String),
+    /// A request of the handlers of these two requests.
+    Handlers([String; 2]),
+}
+
 /// A takeover.
 #[derive(Clone, Debug)]
 pub struct Succession {
     pub stall: Stall,
+    pub origin: ClaimOrigin,
     /// The request that has granted the first claim, as an index in the fault-free run.
     pub first_claim: usize,
     /// The same request of the successor.
@@ -97,11 +112,20 @@ impl Jobs<'_> {
     ) -> Rehearsed {
         let run = &self.attempts_in(run);
         let rivals = Rivals { jobs: self, stall, run };
+        if let Some(item) = self.item_claim(stall) {
+            return rivals.successor_at_item(item);
+        }
         let stalled_ns = self.usual.call(stall.step).at_ns;
         let own = self.attempt(stall);
         let remaining: Vec<_> = own.steps.iter().filter(|step| **step >= stall.step).collect();
         let job = rivals.job_identity();
         let later = run.claims.iter().filter(|claim| run.call(claim.call).end_ns() > stalled_ns);
+        if self.is_renewal(stall) {
+            let mut terms = later.filter(|claim| self.habits.is_election(run.call(claim.call)));
+            return terms.next().map_or(Rehearsed::Nothing, |term| {
+                Rehearsed::Succession(rivals.succession(term, stall.claim, term.call).into())
+            });
+        }
         for attempt in later {
             let part = rivals.held_part(attempt, &job);
             // An attempt at other jobs may still have the same lock, or be the new leader.
@@ -137,9 +161,15 @@ impl Jobs<'_> {
     pub fn needs_logs(&self, stall: Stall) -> bool {
         let History { streamed_hosts, state, .. } = self.usual.history;
         let has_key_log = state.as_ref().is_some_and(|state| !state.key_logs.is_empty());
-        self.usual.claims.len() > 1
+        self.is_polled(stall)
+            && self.usual.claims.len() > 1
             && (has_key_log || !streamed_hosts.is_empty())
             && HeldParts::at(self, stall).is_some()
+    }
+
+    /// Whether nothing but those logs shows a successor.
+    pub fn has_only_logs(&self, stall: Stall) -> bool {
+        self.item_claim(stall).is_some()
     }
 
     /// The step that a successor must have reached before a destination can know of it. Of several kinds of write to
@@ -160,6 +190,24 @@ impl Jobs<'_> {
 }
 
 impl Rivals<'_> {
+    fn successor_at_item(&self, item: &ItemClaim) -> Rehearsed {
+        let usual = &self.jobs.usual;
+        let attempt = match item.retaken(usual.history, self.stall.step, self.run.history) {
+            Retaken::By(attempt) => attempt,
+            Retaken::AtOnce => return Rehearsed::Unclaimed,
+            Retaken::No => return Rehearsed::Nothing,
+        };
+        let origin = match (&item.requests, item.disk_label()) {
+            (Some(requests), _) => ClaimOrigin::Handlers(
+                [requests.own, requests.rival].map(|request| usual.call(request).label().into()),
+            ),
+            (None, Some(label)) => ClaimOrigin::Disk(label.into()),
+            (None, None) => ClaimOrigin::Call,
+        };
+        let succession = self.succession(&attempt, self.stall.claim, attempt.steps[0]);
+        Rehearsed::Succession(Succession { origin, ..succession }.into())
+    }
+
     /// The first call of an attempt with the request of a fault-free call. If that call repeats the request that has claimed
     /// its job, this one follows the claim too. If it ends the job with values of its own, this one sends one of them.
     fn alike(&self, claim: &Claim, usual: usize) -> Option<usize> {
@@ -287,6 +335,7 @@ impl Rivals<'_> {
                 second_call,
             ),
             stall: self.stall,
+            origin: ClaimOrigin::Call,
             first_claim,
             second_claim: second_claim.clone(),
             step: held.clone(),

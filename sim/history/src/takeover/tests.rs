@@ -772,6 +772,10 @@ impl Experiment for Ends {
         Arc::clone(&self.twin)
     }
 
+    fn orders(&self) -> Option<Vec<Arc<History>>> {
+        None
+    }
+
     fn references(&self) -> Vec<Arc<History>> {
         self.references.clone()
     }

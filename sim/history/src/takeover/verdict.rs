@@ -7,6 +7,9 @@
 //! | Leaves another [result](super::result) than if it had never resumed | Broken |
 //! | Changes anything else | Harmless |
 //! | Changes nothing | Unchanged |
+//!
+//! The successor of an [item's claim](super::item_claims) may have other work, so both attempts may count. A result is then
+//! wrong only if it replaces what was written during the stall, and no order of the two gives it.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -15,6 +18,7 @@ use std::sync::Arc;
 use holdover_wire::ResponseClass;
 use holdover_wire::field_name::announces_credential;
 
+use super::item_claims::changes_of;
 use super::jobs::Jobs;
 use super::late::{Evidence, LateCall, LateChange, OldAttempt, assigns, is_opaque, may_write};
 use super::result::{Comparison, Difference, Weight, Worker};
@@ -54,6 +58,9 @@ pub trait Experiment {
     /// The run that has found the successor, in which that is not held either.
     fn rehearsal(&self) -> Arc<History>;
 
+    /// Two runs in which the stalled request and its rival take turns, one in each order. Only a handler's stall has them.
+    fn orders(&self) -> Option<Vec<Arc<History>>>;
+
     /// Fault-free runs with different seeds.
     fn references(&self) -> Vec<Arc<History>>;
 
@@ -85,6 +92,8 @@ pub struct StaleEffect {
     pub has_finished: bool,
     /// The worker's own call.
     pub write: Operation,
+    /// The label of the write to its own disk that has followed that call, if that has done the harm.
+    pub disk_write: Option<String>,
     /// The same request in the fault-free run, if that has it.
     pub usual_write: Option<usize>,
     /// `None` if the data of its destination is not read.
@@ -176,6 +185,7 @@ impl Judge<'_> {
         let landed = changes.iter().filter(|change| {
             let may_be_read = change.is_shared() && is_opaque(self.call(change.call.index));
             change.evidence != Evidence::SharedWithWorker
+                && self.disk_write(change).is_none()
                 && !may_be_read
                 && !self.records_rejection(change)
                 && !self.is_refused_by_destination(change.call.root)
@@ -192,12 +202,25 @@ impl Judge<'_> {
         }
     }
 
+    /// The label of a change, if it is on the worker's own disk.
+    fn disk_write(&self, change: &LateChange) -> Option<String> {
+        let logged = change.logged.as_ref()?;
+        let mut on_disk = self.old.disk_changes.iter();
+        on_disk.find(|own| own.is_of_same_item(logged))?.by.as_ref()?.label.clone()
+    }
+
+    fn has_item_claim(&self) -> bool {
+        self.rivals.jobs.item_claim(self.succession.stall).is_some()
+    }
+
     /// No call shows who has written a worker's own files, so the old attempt may have.
     fn unchanged(&self) -> Result<Verdict, NotJudged> {
         let role = &self.call(self.old.calls[0].root).host.role;
         let after = self.snapshot(&self.scenes.after);
-        let is_own =
-            |id: &Collection| id.role == *role && id.kind != CollectionKind::Records(Source::Read);
+        let is_own = |id: &Collection| {
+            let is_logged = id.kind == CollectionKind::Table && self.has_item_claim();
+            id.role == *role && id.kind != CollectionKind::Records(Source::Read) && !is_logged
+        };
         if self.before.is_like(&after, is_own) {
             Ok(Verdict::Unchanged)
         } else {
@@ -345,6 +368,15 @@ impl Judge<'_> {
     }
 
     fn at_destination(&self, changes: &[LateChange], unseen: &[LateCall]) -> Option<StaleEffect> {
+        let stalled = self.rivals.jobs.usual.call(self.succession.stall.step);
+        let second = &self.succession.second_claim;
+        // The tasks of one thread look alike, so the stalled attempt may only have renewed its claim.
+        if self.has_item_claim()
+            && second.host.name == stalled.host.name
+            && second.thread == stalled.thread
+        {
+            return None;
+        }
         let breach = |call: usize| {
             Some(StaleBreach::Destination(Arc::clone(&self.call(call).peer.as_ref()?.role)))
         };
@@ -436,6 +468,7 @@ impl Judge<'_> {
             own: &own,
             twin: &self.snapshot(&twin),
             unheld: &self.snapshot(&self.experiment.rehearsal()),
+            orders: &[],
             usual: &usual,
             replicas: &self.scenes.end.replicas,
             workers: [worker(jobs.usual.call(stall.claim)), worker(second_claim)],
@@ -445,10 +478,12 @@ impl Judge<'_> {
             personal: &self.succession.lease_request.personal_values,
             was_refused: self.old.calls.iter().any(|late| self.is_refused(late.root)),
         };
-        let mut differences = Vec::new();
-        for (collection, key) in self.compared_items(changes, &own, !unseen.is_empty()) {
-            differences.extend(comparison.differences(collection, key));
-        }
+        let items = self.compared_items(changes, &own, !unseen.is_empty());
+        let differences_by = |comparison: &Comparison<'_>| -> Vec<_> {
+            let all =
+                items.iter().map(|(collection, key)| comparison.differences(collection, *key));
+            all.flatten().collect()
+        };
         let cause = |difference: &Difference| {
             let causes = changes.iter().filter(|change| {
                 change.collection == difference.collection
@@ -459,6 +494,20 @@ impl Judge<'_> {
             });
             causes.min_by_key(|change| change.evidence == Evidence::SharedWithWorker)
         };
+        let mut differences = differences_by(&comparison);
+        if self.has_item_claim() {
+            let late = self.late_items(changes);
+            let is_late = |difference: &Difference| {
+                cause(difference)
+                    .is_some_and(|change| late.contains(&(&change.collection, &change.key)))
+            };
+            differences.retain(is_late);
+            if !differences.is_empty() {
+                let orders = &self.orders()?;
+                differences = differences_by(&Comparison { orders, ..comparison });
+                differences.retain(is_late);
+            }
+        }
         // The twin also lacks the worker's housekeeping and next jobs, so a difference alone does not convict it.
         let may_be_other_work = |change: &LateChange| change.evidence == Evidence::SharedWithWorker;
         let has_no_trace = unseen.is_empty() && changes.iter().all(LateChange::is_shared);
@@ -489,9 +538,34 @@ impl Judge<'_> {
             collection: Some(worst.collection.clone()),
             changes: shown.collect(),
             versions: cause(worst).and_then(|change| self.versions(change)),
+            disk_write: cause(worst).and_then(|change| self.disk_write(change)),
             is_doubtful: worst.weight == Weight::Doubtful,
             ..self.effect(StaleBreach::Result, late.root)
         }))
+    }
+
+    /// The items of those `changes` that others have changed during the stall.
+    fn late_items<'b>(&self, changes: &'b [LateChange]) -> BTreeSet<(&'b Collection, &'b String)> {
+        let stalled_ns = self.rivals.jobs.usual.call(self.succession.stall.step).at_ns;
+        let mut others = changes_of(&self.scenes.end);
+        others.extend(self.scenes.end.stand_in_changes().into_iter().map(Arc::new));
+        others.retain(|change| (stalled_ns..self.scenes.resumed_ns).contains(&change.at_ns));
+        // A store without a log does not say, so the runs in each order decide alone.
+        let late = changes.iter().filter(|change| {
+            (change.logged.as_ref())
+                .is_none_or(|own| others.iter().any(|other| other.is_of_same_item(own)))
+        });
+        late.map(|change| (&change.collection, &change.key)).collect()
+    }
+
+    /// The ends that both attempts reach without an overlap.
+    fn orders(&self) -> Result<Vec<Snapshot>, NotJudged> {
+        let runs = if self.rivals.jobs.rival_requests(self.succession.stall).is_some() {
+            self.experiment.orders().ok_or(NotJudged::UnreadState)?
+        } else {
+            self.experiment.references()
+        };
+        Ok(runs.iter().map(|run| self.snapshot(run)).collect())
     }
 
     /// The items that the old attempt has changed, and the others in which that may show. A key of `None` stands for the
@@ -569,9 +643,12 @@ impl Judge<'_> {
     /// The writes for those requests of clients that have waited for the stalled host.
     fn late_requests(&self) -> impl Iterator<Item = &Operation> {
         let history = self.rivals.run.history;
-        let is_late = |request: &usize| {
+        // The clients have stopped at the stall of a handler.
+        let may_wait = self.rivals.jobs.rival_requests(self.succession.stall).is_none();
+        let is_late = move |request: &usize| {
             let request = &history.operations[*request];
-            request.host.kind == HostKind::Client
+            may_wait
+                && request.host.kind == HostKind::Client
                 && request.writes
                 && request.end_ns() >= self.scenes.resumed_ns
         };
@@ -635,6 +712,7 @@ impl Judge<'_> {
             stalled: jobs.usual.call(stall.step).clone(),
             has_finished: self.scenes.released_ns.is_none(),
             write: self.call(write).clone(),
+            disk_write: None,
             usual_write: steps.clone().find(is_same).or_else(|| steps.find(is_alike)),
             collection: None,
             changes: Vec::new(),

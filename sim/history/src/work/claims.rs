@@ -26,6 +26,10 @@ pub(crate) struct Claim {
 }
 
 impl Claim {
+    pub(crate) fn new(call: usize, steps: Vec<usize>) -> Self {
+        Self { call, steps, has_polled: false }
+    }
+
     /// The claim itself, and then its steps.
     pub(crate) fn calls(&self) -> impl DoubleEndedIterator<Item = usize> {
         [self.call].into_iter().chain(self.steps.iter().copied())
@@ -56,7 +60,7 @@ pub(crate) fn claims(history: &History, messages: &Messages<'_>, habits: &Habits
         match habit {
             Some(Habit::Handler) if is_handling(history, index) => {}
             Some(Habit::Chore { .. }) if habits.recovers(history, messages, index, latest()) => {
-                all.push(Claim { call: index, steps: Vec::new(), has_polled: false });
+                all.push(Claim::new(index, Vec::new()));
             }
             Some(Habit::Chore { closes: false }) => {}
             Some(Habit::Chore { closes: true }) => {
@@ -74,7 +78,7 @@ pub(crate) fn claims(history: &History, messages: &Messages<'_>, habits: &Habits
                     claim.has_polled = true;
                 }
                 if is_claim(index) {
-                    all.push(Claim { call: index, steps: Vec::new(), has_polled: false });
+                    all.push(Claim::new(index, Vec::new()));
                 }
             }
             None if is_fresh_handler(history, index) => {}

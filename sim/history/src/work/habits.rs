@@ -215,12 +215,12 @@ impl Habits {
 }
 
 /// Whether it is decoded work that a server has sent or was pushed.
-pub(super) fn is_of_server(call: &Operation) -> bool {
+pub(crate) fn is_of_server(call: &Operation) -> bool {
     call.host.kind == HostKind::Server && call.is_work && call.request.is_some()
 }
 
 /// Whether a call lies within a request that its host has answered.
-pub(super) fn is_handling(history: &History, call: usize) -> bool {
+pub(crate) fn is_handling(history: &History, call: usize) -> bool {
     let end_ns = history.operations[call].end_ns();
     let mut requests = history.acts()[call].handlers.iter();
     requests.any(|request| history.operations[*request].answered_ns >= Some(end_ns))

@@ -64,7 +64,9 @@ impl RowWording<'_> {
                 format!("{place} ends wrong, because a request and its copy interleaved")
             }
             RowBreach::LostUpdate => {
-                format!("{place} ends wrong, because one request erased the change of another")
+                format!(
+                    "{place} ends wrong, because one request or job erased the change of another"
+                )
             }
             RowBreach::Reordered => {
                 format!("{place} ends wrong, because a webhook was handled out of order")

@@ -4,7 +4,7 @@ use holdover_events::text::one_line;
 use holdover_history::Operation;
 use holdover_history::snapshot::{Collection, CollectionKind};
 use holdover_history::state::Source;
-use holdover_history::takeover::{FieldChange, StaleBreach, StaleEffect};
+use holdover_history::takeover::{ClaimOrigin, FieldChange, StaleBreach, StaleEffect};
 
 use super::state::shown_name;
 use super::{Words, credential, row_table};
@@ -85,17 +85,30 @@ impl TakeoverWording<'_> {
         let waited = Microseconds(waited_us.next_multiple_of(1_000_000));
         let progress =
             if *has_finished { "and finished the job" } else { "and was still working on it" };
-        let mut last =
-            format!("{worker} resumed, and its old attempt's {} took effect", request(write));
+        let write = self.effect.disk_write.as_deref().map_or_else(|| request(write), in_own_file);
+        let mut last = format!("{worker} resumed, and its old attempt's {write} took effect");
         if let StaleBreach::FreedClaim(third) = breach {
             last.extend([format!(". {} then claimed it a third time", third.host.name)]);
         }
+        let [first, second] = match &succession.origin {
+            ClaimOrigin::Disk(label) => [label, label].map(|label| in_own_file(label)),
+            ClaimOrigin::Call | ClaimOrigin::Handlers(_) => {
+                [first_claim, second_claim].map(request)
+            }
+        };
+        if let ClaimOrigin::Handlers(requests) = &succession.origin {
+            let [own, rival] = requests.each_ref().map(|request| one_line(request));
+            return vec![
+                format!("{worker} took a lock for `{own}` with {first}"),
+                format!(
+                    "within {waited}, {successor} took it for `{rival}` with {second}, and finished"
+                ),
+                last + ". No order of the two requests ends like this",
+            ];
+        }
         vec![
-            format!("{worker} claimed a job with {}", request(first_claim)),
-            format!(
-                "within {waited}, {successor} took over with {}, {progress}",
-                request(second_claim)
-            ),
+            format!("{worker} claimed a job with {first}"),
+            format!("within {waited}, {successor} took over with {second}, {progress}"),
             last,
         ]
     }
@@ -199,4 +212,8 @@ fn peer_role(call: &Operation) -> &str {
 
 fn request(call: &Operation) -> String {
     format!("`{}` to {}", one_line(call.label()), call.peer_name().unwrap_or_default())
+}
+
+fn in_own_file(label: &str) -> String {
+    format!("`{}` in its own file", one_line(label))
 }

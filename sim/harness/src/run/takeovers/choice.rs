@@ -55,7 +55,8 @@ fn promised_moments(guarantee: Option<Guarantee>) -> &'static [Successor] {
     }
 }
 
-/// The takeovers of a fault-free plan, most promising first. Each of its first `jobs_max` kinds of job costs a rehearsal.
+/// The takeovers of a fault-free plan, most promising first. Each of its first `jobs_max` kinds of job costs a rehearsal, and
+/// so do as many attempts without a poll.
 pub(crate) fn candidates(
     system: &AnySystem,
     plan: &Plan,
@@ -75,7 +76,9 @@ pub(crate) fn candidates(
     let jobs = Jobs::of(&scene.history);
     let destinations = system.destinations();
     let mut all = Vec::new();
-    for mut stalls in jobs.stalls().into_iter().take(jobs_max) {
+    let kinds = [jobs.stalls(), jobs.unpolled_stalls()];
+    for mut stalls in kinds.into_iter().flat_map(|kinds| kinds.into_iter().take(jobs_max)) {
+        let is_polled = jobs.is_polled(stalls[0]);
         if let Some(first) = stalls.iter().position(|stall| jobs.follows_write(*stall)) {
             stalls.drain(..first);
         }
@@ -83,7 +86,7 @@ pub(crate) fn candidates(
         for _ in 0..UNCLAIMED_STEPS_MAX {
             let Some(first) = stalls.first() else { break };
             result = rehearsal::of(&references, &scene, &jobs, *first, Timers::Run);
-            if !matches!(result, Err(NotJudged::Unclaimed)) {
+            if !is_polled || !matches!(result, Err(NotJudged::Unclaimed)) {
                 break;
             }
             stalls.remove(0);
@@ -104,6 +107,8 @@ pub(crate) fn candidates(
                 });
             }
             Err(NotJudged::Unclaimed | NotJudged::ExcludedStall) => continue,
+            // Nothing shows that it had a claim to lose.
+            Err(_) if !is_polled => continue,
             // One run says why nothing was staged.
             Err(_) => {
                 all.extend(candidate(&scene, stalls[0], first_moment, false));
@@ -112,6 +117,8 @@ pub(crate) fn candidates(
         }
         let call = |stall: &Stall| &scene.history.operations[stall.step];
         let first = stalls[0];
+        let is_repeated = jobs.is_repeated_by_successor(first);
+        let moments = if is_repeated { moments } else { &[Successor::Finished] };
         let last_write = stalls.iter().rfind(|stall| call(stall).writes).copied();
         let failing = stalls.iter().find(|stall| call(stall).delivery.store.is_none());
         let failing = failing.copied().unwrap_or(first);
@@ -127,7 +134,7 @@ pub(crate) fn candidates(
             );
         }
         // The handler of an error often records it without a fence. A worker that is not frozen would get there at once.
-        if !matches!(Unit::of(&jobs, failing, call(&failing)), Unit::Request) {
+        if is_repeated && !matches!(Unit::of(&jobs, failing, call(&failing)), Unit::Request) {
             let finished = candidate(&scene, failing, Successor::Finished, true);
             all.extend(finished.map(|base| Candidate { loss: loss(&base.fault), ..base }));
         }

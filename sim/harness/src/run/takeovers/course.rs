@@ -30,6 +30,13 @@ pub(super) enum Resumption {
     Never,
 }
 
+/// The place of a stalled request beside its rival, in a run without the stall.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Turn {
+    First,
+    Last,
+}
+
 pub(super) struct Course<'a> {
     pub(super) rehearsal: &'a Rehearsal,
     pub(super) successor: Successor,
@@ -93,6 +100,31 @@ impl Course<'_> {
         read(execution, &Model::default())
     }
 
+    /// Lets the stalled request have its turn as a whole. Its client would leave it open when it stops, so holdover sends it.
+    pub(super) fn perform_in_turn(
+        &self,
+        execution: &mut Execution<'_>,
+        turn: Turn,
+    ) -> Reading<Arc<History>> {
+        let Rehearsal { request, interludes, succession, finished_ns, settle_ns, .. } =
+            self.rehearsal;
+        let Some((request, sent_ns)) = request else { return Ok(Err(NotJudged::NoRival)) };
+        execution.wait_until(sent_ns.saturating_sub(1))?;
+        execution.stop_clients();
+        if turn == Turn::First {
+            execution.world.send_recorded(request);
+        }
+        for interlude in interludes {
+            follow(execution, interlude)?;
+        }
+        execution.wait_until(*finished_ns)?;
+        if turn == Turn::Last {
+            execution.world.send_recorded(request);
+        }
+        execution.wait_until(finished_ns + succession.hold_ns + settle_ns)?;
+        read_end(execution)
+    }
+
     /// Returns the state just before the worker resumes.
     fn until_resumption(&self, execution: &mut Execution<'_>) -> Reading<Arc<History>> {
         let Rehearsal { stall, interludes, hold, held_ns, finished_ns, .. } = self.rehearsal;
@@ -104,7 +136,7 @@ impl Course<'_> {
             *finished_ns
         };
         for interlude in interludes.iter().filter(|interlude| interlude.at_ns() < resume_ns) {
-            follow(execution, *interlude)?;
+            follow(execution, interlude)?;
         }
         execution.wait_until(resume_ns)?;
         // Both ends of the experiment must have the same requests.
@@ -139,8 +171,8 @@ fn plan(execution: &mut Execution<'_>, planned: PlannedFault) {
     execution.world.plan(planned).expect("its hosts are those of a run with the same workload");
 }
 
-pub(super) fn follow(execution: &mut Execution<'_>, interlude: Interlude) -> Result<(), Finding> {
-    match interlude {
+pub(super) fn follow(execution: &mut Execution<'_>, interlude: &Interlude) -> Result<(), Finding> {
+    match *interlude {
         Interlude::Skip(skip) => execution.skip(skip)?,
         Interlude::ClientsStop { at_ns } => {
             execution.wait_until(at_ns)?;
@@ -154,6 +186,10 @@ pub(super) fn follow(execution: &mut Execution<'_>, interlude: Interlude) -> Res
         Interlude::LogsAreRead { at_ns } => {
             execution.wait_until(at_ns)?;
             let _ = read(execution, &Model::default())?;
+        }
+        Interlude::RivalIsSent { at_ns, ref request } => {
+            execution.wait_until(at_ns)?;
+            execution.world.send_recorded(request);
         }
     }
     Ok(())

@@ -32,7 +32,7 @@ use crate::system::references::Rehearsal;
 use crate::wire::{is_named, site_role};
 use crate::world::World;
 pub(crate) use choice::{Candidate, candidates};
-use course::{Course, Resumption};
+use course::{Course, Resumption, Turn};
 use rehearsal::Timers;
 
 /// A takeover that a plan names.
@@ -100,6 +100,11 @@ impl Takeover {
         Some(scene.history.operations[rehearsal.succession.stall.step].label())
     }
 
+    /// Whether holdover sends a rival request in the clients' place. No reference has the requests of such a run.
+    pub(super) fn sends_rival(&self) -> bool {
+        self.staging.as_ref().is_ok_and(|staging| staging.rehearsal.request.is_some())
+    }
+
     /// Lets the worker stall, be replaced and resume. The result is the check of that, unless the run has no verdict.
     pub(super) fn perform(
         &self,
@@ -151,6 +156,8 @@ impl Staging {
         if plan.faults.iter().filter_map(restart_us).any(|at_us| at_us <= stalled_us) {
             return Err(NotJudged::OtherFault);
         }
+        let successor =
+            if jobs.is_repeated_by_successor(stall) { successor } else { Successor::Finished };
         let rehearse = |timers| rehearsal::of(references, &scene, &jobs, stall, timers);
         let mut rehearsal = rehearse(Timers::Run)?;
         // The other moment still tests the timeout.
@@ -199,6 +206,16 @@ impl takeover::Experiment for Experiment<'_> {
 
     fn rehearsal(&self) -> Arc<History> {
         Arc::clone(&self.staging.rehearsal.end)
+    }
+
+    fn orders(&self) -> Option<Vec<Arc<History>>> {
+        let course = self.staging.course();
+        let ends = [Turn::First, Turn::Last].into_iter().map(|turn| {
+            let end =
+                self.references.experiment(|execution| course.perform_in_turn(execution, turn));
+            end?.ok()?.ok()
+        });
+        ends.collect()
     }
 
     fn references(&self) -> Vec<Arc<History>> {

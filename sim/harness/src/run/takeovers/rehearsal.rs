@@ -3,6 +3,8 @@
 //! This measures the lease, so no duration is guessed. After the first minutes the wait skips ever more idle time, which
 //! makes a lease of an hour cost little more than a short one.
 //!
+//! If a handler stalls, the clients stop, and its rival request is sent until it has got the same claim.
+//!
 //! The worker stalls as its request leaves. If its open connection then blocks the server, it stalls before it connects.
 //! If it shows no reaction to its rejection, it may have timed out first. A second rehearsal then stops its [`Timers`] too.
 
@@ -19,7 +21,9 @@ use crate::run::Finding;
 use crate::run::execution::Execution;
 use crate::run::references::{Made, References, trigger_at};
 use crate::run::staged::has_loss;
+use crate::run::timetable::recorded;
 use crate::system::references::{Interlude, Rehearsal, Skip};
+use crate::world::RecordedRequest;
 
 const SECOND_NS: u64 = 1_000_000_000;
 
@@ -29,6 +33,10 @@ const PATIENCE_NS: u64 = 80 * 60 * SECOND_NS;
 /// The time between two looks for the successor, and that for which the hosts run after a skip.
 const LOOK_NS: u64 = 40 * SECOND_NS;
 const WAKE_NS: u64 = 12 * SECOND_NS;
+
+/// The times from the stall of a handler to its rival request, and to the first look. Most rivals do not have to wait.
+const RIVAL_NS: u64 = SECOND_NS / 100;
+const RIVAL_LOOK_NS: u64 = 3 * SECOND_NS;
 
 /// The hosts run for longer after the last skip. A reaper may count its ticks, as Celery's acts only on each tenth.
 const LAST_WAKE_NS: u64 = 120 * SECOND_NS;
@@ -104,7 +112,12 @@ pub(super) fn of(
     );
     let step = &scene.history.operations[stall.step];
     let unit = Unit::of(jobs, stall, step);
+    let requests = jobs.rival_requests(stall);
+    let sent = |request: usize| recorded(&scene.observation.calls[request]);
     let rehearser = Rehearser {
+        request: requests.map(|pair| (sent(pair.own), scene.history.operations[pair.own].at_ns)),
+        rival: requests
+            .map(|pair| RecordedRequest { bytes: pair.rival_bytes.clone(), ..sent(pair.rival) }),
         jobs,
         usual: &scene.history,
         stall,
@@ -200,6 +213,9 @@ struct Rehearser<'a> {
     stall: Stall,
     unit: Unit,
     faults: Vec<PlannedFault>,
+    /// See [`Rehearsal::request`].
+    request: Option<(RecordedRequest, u64)>,
+    rival: Option<RecordedRequest>,
     destinations: Vec<String>,
     patience_ns: u64,
 }
@@ -221,8 +237,19 @@ impl Progress<'_, '_> {
     }
 
     fn follow(&mut self, interlude: Interlude) -> Result<(), Finding> {
+        course::follow(self.execution, &interlude)?;
         self.interludes.push(interlude);
-        course::follow(self.execution, interlude)
+        Ok(())
+    }
+
+    /// Sends a rival request, unless the last one is still waiting. Later runs leave out those that were refused.
+    fn send(&mut self, rival: &RecordedRequest) -> Result<(), Finding> {
+        if self.execution.world.has_unanswered_copy() {
+            return Ok(());
+        }
+        self.interludes.retain(|interlude| !matches!(interlude, Interlude::RivalIsSent { .. }));
+        let at_ns = self.execution.now_ns();
+        self.follow(Interlude::RivalIsSent { at_ns, request: rival.clone() })
     }
 }
 
@@ -243,8 +270,15 @@ impl Rehearser<'_> {
         if let Err(reason) = self.wait_for_successor(&mut progress, stalled_ns, gap_ns)? {
             return Ok(Err(reason));
         }
+        let found_ns = progress.execution.now_ns();
         for _ in 0..GAPS_MAX {
-            let quiet_ns = self.jobs.last_activity_ns(&self.history(progress.execution)) + gap_ns;
+            let history = self.history(progress.execution);
+            let activity_ns = if self.jobs.is_polled(self.stall) {
+                self.jobs.last_activity_ns(&history)
+            } else {
+                Jobs::last_call_ns(&history).max(found_ns)
+            };
+            let quiet_ns = activity_ns + gap_ns;
             if quiet_ns <= progress.execution.now_ns() {
                 break;
             }
@@ -262,6 +296,7 @@ impl Rehearser<'_> {
             Ok(Rehearsal {
                 stall: self.faults.clone(),
                 interludes: progress.interludes,
+                request: self.request.clone(),
                 hold,
                 held_ns,
                 finished_ns,
@@ -301,11 +336,18 @@ impl Rehearser<'_> {
         let mut look_ns = stalled_ns + LOOK_NS;
         let needs_logs = self.jobs.needs_logs(self.stall);
         let mut read_ns = stalled_ns;
+        if self.rival.is_some() {
+            progress.follow(Interlude::ClientsStop { at_ns: stalled_ns + RIVAL_NS })?;
+            look_ns = stalled_ns + RIVAL_LOOK_NS;
+        }
         loop {
+            if let Some(rival) = &self.rival {
+                progress.send(rival)?;
+            }
             progress.wait_until(look_ns.min(deadline_ns + gap_ns))?;
             let mut history = self.history(progress.execution);
             let activity_ns = self.jobs.last_activity_ns(&history);
-            if needs_logs && activity_ns > read_ns {
+            if needs_logs && activity_ns > read_ns || self.jobs.has_only_logs(self.stall) {
                 read_ns = progress.execution.now_ns();
                 progress.follow(Interlude::LogsAreRead { at_ns: read_ns })?;
                 history = self.history(progress.execution);

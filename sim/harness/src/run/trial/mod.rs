@@ -217,10 +217,11 @@ impl<'a> Trial<'a> {
         if let Some(check) = check {
             self.driver.add_takeover(check);
         }
+        let sends_rival = takeover.sends_rival();
         let stale_write = self.check(Stage::Takeover);
         let own_rules = self.execution.resume_rules(&fallible_clients);
         stale_write.and(own_rules)?;
-        if is_out_of_time {
+        if is_out_of_time || sends_rival {
             return Ok(());
         }
         self.is_past_takeover = true;

@@ -13,6 +13,7 @@ use holdover_history::rows::teardown_ns;
 use holdover_history::rules::cleanup::Cleanup;
 use holdover_history::rules::ids::KeyedRequest;
 use holdover_history::state::Source;
+use holdover_history::takeover::ClaimOrigin;
 use holdover_history::{Baseline, Bound, History, comparison};
 
 use super::earlier::EarlierReferences;
@@ -145,10 +146,17 @@ impl<'a, 'b> View<'a, 'b> {
             Evidence::Race { .. } | Evidence::State { .. } => {
                 (self.race?.scene.clone(), self.race?.steps.clone())
             }
+            // No call has the source line of a write to a disk.
+            Evidence::Takeover(effect)
+                if matches!(effect.succession.origin, ClaimOrigin::Disk(_)) =>
+            {
+                (self.scene?.clone(), Vec::new())
+            }
             Evidence::Takeover(effect) => {
                 let claim = effect.succession.first_claim;
                 let steps = [(claim, StepPlace::Earlier), (claim, StepPlace::Last)];
-                let write = effect.usual_write.map(|write| (write, StepPlace::Last));
+                let write = effect.usual_write.filter(|_| effect.disk_write.is_none());
+                let write = write.map(|write| (write, StepPlace::Last));
                 (self.scene?.clone(), steps.into_iter().chain(write).collect())
             }
             Evidence::Write(_)

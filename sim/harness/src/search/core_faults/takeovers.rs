@@ -17,6 +17,9 @@ const JOBS_MAX: usize = 3;
 /// The further steps of a job rarely show more than its first and its last.
 const LATER_RANK: usize = 3;
 
+/// A handler takes and releases a lock, and so does its rival.
+const LOCKING_WRITES_MIN: usize = 4;
+
 /// The cells of a fault-free plan, whose run has `all` these occurrences. `staged` has the steps of the jobs of earlier
 /// tests, and receives the new ones.
 pub(super) fn cells(
@@ -28,9 +31,11 @@ pub(super) fn cells(
 ) -> Vec<(SiteKey, Cell)> {
     let Some(census) = all.first().map(|one| one.census) else { return Vec::new() };
     // Finding the jobs takes another run.
+    let handler_writes = all.iter().filter(|call| call.is_in_handler && call.writes());
+    let may_lock = handler_writes.count() >= LOCKING_WRITES_MIN;
     let may_be_step = |call: &&Occurrence<'_>| {
         call.exchange.is_some()
-            && !call.is_in_handler
+            && (!call.is_in_handler || may_lock && call.writes())
             && !call.is_idle()
             && call.site.rank < OUTSIDE_WORKLOAD
             && !census.clients.contains(link(call).0)

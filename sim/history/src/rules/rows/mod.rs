@@ -15,6 +15,7 @@ pub(super) mod bookkeeping;
 pub(super) mod claims;
 mod comparison;
 pub mod failed_states;
+mod lost_update;
 mod overlap;
 mod revoked;
 mod stale;
@@ -58,7 +59,7 @@ pub enum RowBreach {
     Repeated,
     /// A request and its copy have interleaved.
     Interleaved,
-    /// Of two requests that overlapped, one has erased the other's change.
+    /// Of two requests or jobs that overlapped, one has erased the other's change.
     LostUpdate,
     /// A webhook has arrived out of order, and the result depends on that.
     Reordered,
@@ -257,6 +258,9 @@ pub fn judge(
             &against_most,
             !lacking.is_empty(),
         ));
+    }
+    for table in owed.iter().filter(|table| lost_update::is_in(table, run, bounds.most)) {
+        judgement.add_overwritten(RowBreach::LostUpdate, table.clone(), bounds.most);
     }
     for table in &against_most {
         if let Some(stale) = stale::rows(table, run, bounds.most, new_names)
