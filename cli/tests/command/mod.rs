@@ -97,6 +97,7 @@ mod timing;
 mod tls;
 mod unjudged;
 mod unknown_names;
+mod unpolled_takeovers;
 mod usage;
 mod verdicts;
 mod webhooks;

@@ -128,6 +128,14 @@ impl Transcript {
             let lines = diagnosis.source_lines(system);
             transcript.versions = versions(&diagnosis, &lines);
             for (step, line) in diagnosis.steps.iter().zip(lines) {
+                if step.is_on_disk {
+                    transcript.steps.push(ListedStep {
+                        place: step.place,
+                        calls: Vec::new(),
+                        line: None,
+                    });
+                    continue;
+                }
                 let calls = calls_of(step, conversation);
                 for call in &calls {
                     conversation.require(*call);

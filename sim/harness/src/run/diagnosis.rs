@@ -40,6 +40,8 @@ pub(crate) struct WorkStep {
     /// The role that takes it.
     pub(crate) role: Arc<str>,
     pub(crate) request: Option<Arc<Request>>,
+    /// Whether it is a write to a disk. A later call then stands for it, which has another source line.
+    pub(crate) is_on_disk: bool,
 }
 
 impl Diagnosis {
@@ -56,6 +58,7 @@ impl Diagnosis {
             place: *place,
             role: Arc::clone(&step.host.role),
             request: step.request.clone(),
+            is_on_disk: false,
         });
         Self {
             rule,

@@ -146,17 +146,10 @@ impl<'a, 'b> View<'a, 'b> {
             Evidence::Race { .. } | Evidence::State { .. } => {
                 (self.race?.scene.clone(), self.race?.steps.clone())
             }
-            // No call has the source line of a write to a disk.
-            Evidence::Takeover(effect)
-                if matches!(effect.succession.origin, ClaimOrigin::Disk(_)) =>
-            {
-                (self.scene?.clone(), Vec::new())
-            }
             Evidence::Takeover(effect) => {
                 let claim = effect.succession.first_claim;
                 let steps = [(claim, StepPlace::Earlier), (claim, StepPlace::Last)];
-                let write = effect.usual_write.filter(|_| effect.disk_write.is_none());
-                let write = write.map(|write| (write, StepPlace::Last));
+                let write = effect.usual_write.map(|write| (write, StepPlace::Last));
                 (self.scene?.clone(), steps.into_iter().chain(write).collect())
             }
             Evidence::Write(_)
@@ -169,6 +162,13 @@ impl<'a, 'b> View<'a, 'b> {
         let site = self.site(anomaly)?;
         let mut diagnosis =
             Diagnosis::new(rule.clone(), site, &reference.recipe, &reference.history, &steps);
+        if let Evidence::Takeover(effect) = evidence {
+            let claims_on_disk = matches!(effect.succession.origin, ClaimOrigin::Disk(_));
+            let on_disk = [claims_on_disk, claims_on_disk, effect.disk_write.is_some()];
+            for (step, is_on_disk) in diagnosis.steps.iter_mut().zip(on_disk) {
+                step.is_on_disk = is_on_disk;
+            }
+        }
         if let Some(versions) = evidence.versions() {
             diagnosis.add_versions(
                 &versions,

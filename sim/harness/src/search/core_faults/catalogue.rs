@@ -87,6 +87,8 @@ pub(in crate::search) enum CoreFault {
     Refusal(StoreError),
     /// A copy of the request overtakes its handler's write with this index.
     Overlap(usize),
+    /// The requests of two clients are handled at one instant.
+    OneInstant,
     /// The race with this index, in which a rival overtakes the write.
     Race(usize),
     /// The next event overtakes a write of this one's handler.
@@ -202,6 +204,7 @@ impl CoreFault {
             Self::Refusal(StoreError::Shutdown | StoreError::Loading) => "store unavailable",
             Self::Refusal(StoreError::ReadOnly) => "failover",
             Self::Overlap(_) => "twice at once",
+            Self::OneInstant => "two requests at one instant",
             Self::Race(_) | Self::OvertakenHandler(_) => "race",
             Self::ReplicaLag => "replica lag",
             Self::QuietPeriod => "quiet period",

@@ -75,6 +75,7 @@ fn share(kind: CoreFault, step: StepKind) -> Share {
         | Kind::HeldWrite
         | Kind::HeldJob(_)
         | Kind::SavedError
+        | Kind::OneInstant
         | Kind::ReplicaLag
         | Kind::QuietPeriod
         | Kind::Shutdown(_)

@@ -1,5 +1,5 @@
-//! Core faults in which nothing fails, but the work has another timing: a request twice at once, a long
-//! quiet period, and a replica that lags. Each depends on several steps of a run.
+//! Core faults in which nothing fails, but the work has another timing: a request twice at once, two at one
+//! instant, a long quiet period, and a replica that lags. Each depends on several steps of a run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +21,10 @@ const OVERLAPS_MAX: usize = 2;
 
 /// The second handler has this long to overtake. It is within most timeouts.
 const OVERLAP_US: u64 = 900_000;
+
+/// A request waits at most this long for another client's, which is within most timeouts, and this much after it.
+const MEETING_US_MAX: u64 = 4_000_000;
+const MEETING_MARGIN_US: u64 = 100_000;
 
 /// Just past the usual lives of tokens, cache entries and idle connections: 8 hours, 1 hour, 15 and 5 minutes.
 const QUIET_MINUTES: [u16; 4] = [490, 65, 16, 6];
@@ -52,6 +56,7 @@ pub(super) fn cells(
     let replicas = replicas(census);
     for write in writes {
         timing.overlaps(write);
+        timing.one_instant(write);
         timing.lags(write, &replicas);
     }
     // Data that expires by design would differ from the fault-free state, which MCP agents compare too.
@@ -167,6 +172,35 @@ impl<'a> Timing<'a> {
             let slow = self.census.forking.contains(server).then_some(slow);
             self.add(request, CoreFault::Overlap(0), [copy].into_iter().chain(slow).collect());
         }
+        Some(())
+    }
+
+    /// Freezes the servers until another client has sent the same request. Ids that are made of the time then collide.
+    fn one_instant(&mut self, request: &Occurrence<'_>) -> Option<()> {
+        let is_of_client = |one: &Occurrence<'_>| self.census.clients.contains(link(one).0);
+        let mut alike = self
+            .requests()
+            .filter(|other| other.key.is_same_request(&request.key) && is_of_client(other));
+        let first = alike.next()?;
+        let second = alike.find(|other| link(other).0 != link(first).0)?;
+        let gap_us = second.site.at_us.saturating_sub(first.site.at_us);
+        if first.key != request.key || gap_us > MEETING_US_MAX {
+            return None;
+        }
+        let servers = BTreeSet::from([first, second].map(|one| link(one).1));
+        let freeze = |host: &&str| {
+            let fault = Fault::Freeze { host: (*host).into(), for_us: gap_us + MEETING_MARGIN_US };
+            self.environment.fit(PlannedFault { trigger: first.site.moment.trigger(), fault })
+        };
+        let faults = servers.iter().map(freeze).collect::<Option<_>>()?;
+        // A test's request is not at the first depth, although the write that it causes is.
+        let writes = self.requests().filter(|one| {
+            link(one).0 == link(first).1
+                && (first.site.at_us..first.end_us()).contains(&one.site.at_us)
+                && one.writes()
+        });
+        let site = [first].into_iter().chain(writes).min_by_key(|one| one.relation.depth)?;
+        self.add(site, CoreFault::OneInstant, faults);
         Some(())
     }
 
