@@ -75,13 +75,22 @@ fn a_fence_holds_and_so_does_a_job_that_only_sets_its_time_again() {
 fn a_handler_whose_lock_expires_loses_the_update_of_a_rival_that_waits_or_is_refused() {
     let parts = [
         "FAILED no-stale-effect",
-        "`balance` ends as `500`, but as `70`",
+        "`balance` ends as `500`, but as `570` if the requests take turns",
         "web took a lock for `PUT /changes/{id}`",
-        "No order of the two requests ends like this",
     ];
     for mode in ["", "refuses"] {
         assert_sweep(&wallet(mode), 1, &parts);
     }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_late_write_may_leave_the_rivals_value_or_add_an_effect() {
+    let hosts = "[hosts.db]\nservice = 'redis'\n[hosts.bank]\nservice = 'http'";
+    let equal = system("wallet", "", "'50', '50'", hosts);
+    assert_stall(&equal, "web -> db", "SET", 1, &["FAILED no-stale-effect", "but as `100`"]);
+    let payouts = system("wallet", "pays-once", "'500', '70'", hosts);
+    assert_stall(&payouts, "web -> db", "SET", 1, &["FAILED no-stale-effect", "POST /payouts"]);
 }
 
 #[test]

@@ -12,9 +12,10 @@ import light_http
 MODE = os.environ["MODE"].split()
 SCHEMA = """
     CREATE TABLE prices (item TEXT PRIMARY KEY, cents INT);
-    CREATE TABLE jobs (id INTEGER PRIMARY KEY, cents INT, finished_at REAL, leased_until REAL DEFAULT 0);
+    CREATE TABLE jobs (id INTEGER PRIMARY KEY, cents INT, finished_at REAL, leased_until REAL DEFAULT 0,
+        attempts INT DEFAULT 0);
 """
-CLAIM = """UPDATE jobs SET leased_until = ? + 600
+CLAIM = """UPDATE jobs SET leased_until = ? + 600, attempts = attempts + 1
     WHERE id = (SELECT min(id) FROM jobs WHERE finished_at IS NULL) AND leased_until < ? RETURNING id, cents"""
 LOCK = "return redis.call('SET', KEYS[1], ARGV[1], 'NX', 'EX', 300) and 1 or 0"
 UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end return 1"
@@ -86,6 +87,10 @@ def wallet():
             time.sleep(5)
         if "increments" in MODE:
             command("INCRBY", "balance", cents)
+        elif "pays-once" in MODE:
+            if not command("GET", "balance"):
+                command("SET", "balance", 0)
+                light_http.request("bank", "POST", "/payouts", "{}")
         elif "replaces" in MODE:
             command("SET", "balance", cents)
         else:

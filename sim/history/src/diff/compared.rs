@@ -99,6 +99,9 @@ impl<'a> Diff<'a> {
         quotes: Quotes,
     ) -> Self {
         let mut noise = Noise::of([run, reference], quotes);
+        if quotes == Quotes::Labelled {
+            noise.codes = Arc::clone(&layout.codes);
+        }
         let tables = tables_by_id(run).zip(tables_by_id(reference)).map(<[_; 2]>::from);
         if let Some([own, usual]) = &tables {
             for (id, own) in own {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::entry::agree;
 use super::items::{self, CollectionKey, Items, numeric_fields, tables_by_id};
 use super::links::{self, Link};
-use super::noise::Noise;
+use super::noise::{Noise, constant_codes};
 use super::precision::Precision;
 use super::quotes::Quotes;
 use super::usual::{Lesson, Usual};
@@ -16,6 +16,7 @@ use crate::rows::table::{Column, Table, TableId};
 use crate::state::leaves::SIZE;
 use crate::state::names::Names;
 use crate::state::{CollectionId, Omission, PRESENCE, State};
+use crate::text::Words;
 
 #[derive(Clone, Default)]
 pub(crate) struct Layout {
@@ -24,6 +25,8 @@ pub(crate) struct Layout {
     fixed_tables: BTreeSet<TableId>,
     pub(super) links: Vec<Link>,
     names: Arc<Names>,
+    /// See [`constant_codes`].
+    pub(super) codes: Arc<Words>,
     /// All answers, keys and files of the runs, each with the reason why it is no direct evidence.
     pub(crate) records: BTreeMap<CollectionId, Option<Omission>>,
 }
@@ -34,6 +37,7 @@ impl Layout {
             layout.learn_tables(runs, lesson);
             layout.learn_records(runs, lesson);
             layout.learn_stand_ins(runs, lesson);
+            layout.codes = constant_codes(runs).into();
         })
     }
 

@@ -1,6 +1,7 @@
 //! What a comparison overlooks in any value, because it rightly differs after a retry or a rollback.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use holdover_standin::words;
 
@@ -9,7 +10,9 @@ use super::moved::{Ids, MovedIds};
 use super::quotes::{Label, Nouns, Quotes};
 use crate::comparison::{is_generated, replace_words};
 use crate::history::History;
+use crate::operation::HostKind;
 use crate::state::Value;
+use crate::text::{Words, common, text_of};
 
 /// Within a text, a number with this many digits is taken for a Unix time.
 const TIME_DIGITS_MIN: usize = 10;
@@ -29,8 +32,39 @@ pub(super) struct Noise {
     /// The words in the names of the collections that have those.
     pub(super) nouns: Nouns,
     pub(super) quotes: Quotes,
+    /// See [`constant_codes`].
+    pub(super) codes: Arc<Words>,
     /// The whole days that the longest run has lasted.
     pub(super) days: i64,
+}
+
+/// The words that look generated, but are in the rows or at the stand-ins of every fault-free run, as an article's number
+/// is. The ids with which stand-ins answer writes are not among them, because those differ after a retry.
+pub(super) fn constant_codes(runs: &[Arc<History>]) -> Words {
+    if runs.len() < 2 {
+        return Words::new();
+    }
+    common(runs.iter().map(|run| {
+        let cells = run.tables.iter().flatten().flat_map(|table| &table.rows).flatten().flatten();
+        let mut codes: Words = cells.flat_map(|text| codes_in(text)).collect();
+        let writes =
+            run.operations.iter().filter(|call| call.is_write() && call.goes_to(HostKind::StandIn));
+        let mut issued = Words::new();
+        for write in writes {
+            let sent = codes_in(&text_of(&write.sent));
+            issued.extend(&codes_in(&text_of(&write.returned)) - &sent);
+            codes.extend(sent);
+        }
+        let webhooks = run.operations.iter().filter(|call| call.host.kind == HostKind::StandIn);
+        issued.extend(webhooks.flat_map(|webhook| codes_in(&text_of(&webhook.sent))));
+        &codes - &issued
+    }))
+}
+
+fn codes_in(text: &str) -> Words {
+    let mut codes = Words::new();
+    replace_words(text, |word| is_generated(word) && codes.insert(word.into()));
+    codes
 }
 
 impl Noise {
@@ -89,7 +123,9 @@ impl Noise {
         let is_text = text.parse::<f64>().is_err();
         let is_noise = |word: &str| {
             if word.parse::<f64>().is_err() {
-                return is_generated(word);
+                // A code may be derived from a serial id.
+                let is_constant = self.codes.contains(word) && !self.has_shifted_rows();
+                return is_generated(word) && !is_constant;
             }
             let digits = words::tokens(word).next().map_or(0, str::len);
             is_issued(word) || is_text && digits >= TIME_DIGITS_MIN

@@ -73,6 +73,15 @@ fn only_what_fault_free_runs_show_to_vary_is_left_out() {
 }
 
 #[test]
+fn a_code_that_every_reference_has_is_compared_although_it_looks_generated() {
+    let parcels = |depot: &str| format!("parcels: id depot, 1 {depot}");
+    let [paris, lyon, berlin] = ["FR75PAR0412", "FR69LYS0007", "DE01BER0001"].map(parcels);
+    assert!(outcome(&berlin, [&paris, &paris]).starts_with("parcels.depot Replaced"));
+    assert_eq!(outcome(&paris, [&paris, &paris]), "");
+    assert_eq!(outcome(&berlin, [&paris, &lyon]), "");
+}
+
+#[test]
 fn the_rows_of_a_timer_hide_no_other_row_of_their_table() {
     let with = |rows: &str| format!("events: kind count{rows}");
     let short = with(", billed 0");

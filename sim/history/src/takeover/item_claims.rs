@@ -17,6 +17,7 @@ use crate::changes::{Author, ItemId, KeyChanges, StoreChange};
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation};
 use crate::race::{self, Contender};
+use crate::snapshot::{Collection, CollectionKind, table_of};
 use crate::text::group;
 use crate::work::claims::Claim;
 use crate::work::habits::{is_handling, is_of_server};
@@ -70,6 +71,18 @@ pub(super) fn changes_of(run: &History) -> Vec<Arc<StoreChange>> {
     }
     all.sort_by_key(|change| change.at_ns);
     all
+}
+
+fn collection_of(change: &StoreChange, run: &History) -> Option<Collection> {
+    if let Some((collection, _)) = Collection::of_record(change) {
+        return Some(collection);
+    }
+    let table = table_of(change, run)?;
+    Some(Collection {
+        kind: CollectionKind::Table,
+        role: Arc::clone(&table.role),
+        name: table.name.clone(),
+    })
 }
 
 fn is_by(call: &Operation, author: &Author) -> bool {
@@ -243,6 +256,47 @@ impl ItemClaim {
             is_able.then_some((&*host.name, thread))
         });
         able.collect()
+    }
+
+    /// The collections that its steps change without faults, and the `late` ones. The keys that it uses for the claim
+    /// itself, such as a counter of tokens, are not among them.
+    pub(super) fn guarded_collections(
+        &self,
+        usual: &History,
+        late: &BTreeSet<Collection>,
+    ) -> BTreeSet<Collection> {
+        let mut changes = changes_of(usual);
+        changes.extend(usual.stand_in_changes().into_iter().map(Arc::new));
+        let changed_by = |is_own: &dyn Fn(usize) -> bool| -> BTreeSet<_> {
+            let own = changes.iter().filter(|change| change.call().is_some_and(is_own));
+            own.filter_map(|change| collection_of(change, usual)).collect()
+        };
+        let first = self.requests.as_ref().map_or(self.attempt.call, |requests| requests.own);
+        let mut for_claim = changed_by(&|call| (first..=self.attempt.call).contains(&call));
+        for_claim.retain(|collection| collection.kind != CollectionKind::Table);
+        &(&changed_by(&|call| self.attempt.steps.contains(&call)) | late) - &for_claim
+    }
+
+    /// Whether the `late` calls of a run are its usual ones from the call `stalled` on, each with whether it was refused. Of
+    /// its writes only the release may be, and then no other may follow.
+    pub(super) fn goes_on(
+        &self,
+        usual: &History,
+        stalled: usize,
+        late: &[(&Operation, bool)],
+    ) -> bool {
+        let remaining: Vec<_> =
+            self.attempt.steps.iter().filter(|step| **step >= stalled).collect();
+        let is_usual = |(step, (call, _)): (&&usize, &(&Operation, bool))| {
+            Target::of(&usual.operations[**step]) == Target::of(call)
+        };
+        let refusal = late.iter().position(|(call, is_refused)| call.writes && *is_refused);
+        late.len() >= remaining.len()
+            && remaining.iter().zip(late).all(is_usual)
+            && refusal.is_none_or(|place| {
+                place + 1 >= remaining.len()
+                    && late[place + 1..].iter().all(|(call, _)| !call.writes)
+            })
     }
 
     /// Whether a change is to the claimed item. Each replica has a disk of its own.

@@ -10,7 +10,7 @@
 //! | Which calls does the old attempt still make? | [`late`] |
 //! | Does a late call ask for a new lease, or end the old job? | [`lease_request`] |
 //! | What has the old attempt changed? | [`logged`] and [`on_disk`] if the store says so, and otherwise [`unlogged`], from two [snapshots](crate::snapshot) |
-//! | Does that change the result? | [`result`], from a run in which it never resumes |
+//! | Does that change the result? | [`result`], from a run in which it never resumes, or [`turns`] for a handler |
 //!
 //! [`verdict`] asks the last two. The harness makes the runs.
 
@@ -30,6 +30,7 @@ mod result;
 mod succession;
 #[cfg(test)]
 mod tests;
+mod turns;
 mod unlogged;
 mod verdict;
 
@@ -37,4 +38,5 @@ pub(crate) use claimed_cells::ClaimedCell;
 pub use item_claims::RivalRequests;
 pub use jobs::{Jobs, Stall};
 pub use succession::{ClaimOrigin, Rehearsed, Succession, stop_before_ns};
+pub use turns::Turn;
 pub use verdict::{Experiment, FieldChange, Scenes, StaleBreach, StaleEffect, Verdict, judge};

@@ -64,7 +64,7 @@ pub(super) struct Comparison<'a> {
     pub(super) twin: &'a Snapshot,
     /// The end of the rehearsal, in which the successor is not held either.
     pub(super) unheld: &'a Snapshot,
-    /// The ends of further runs that the result may equal.
+    /// The ends of further runs that have a right result.
     pub(super) orders: &'a [Snapshot],
     /// The ends of fault-free runs.
     pub(super) usual: &'a [Snapshot],

@@ -772,7 +772,7 @@ impl Experiment for Ends {
         Arc::clone(&self.twin)
     }
 
-    fn orders(&self) -> Option<Vec<Arc<History>>> {
+    fn in_turn(&self, _: Turn) -> Option<Arc<History>> {
         None
     }
 

@@ -9,7 +9,8 @@
 //! | Changes nothing | Unchanged |
 //!
 //! The successor of an [item's claim](super::item_claims) may have other work, so both attempts may count. A result is then
-//! wrong only if it replaces what was written during the stall, and no order of the two gives it.
+//! wrong only if it replaces what was written during the stall, and no fault-free run has it. That of a handler must be one
+//! that its request and the rival reach [in turns](super::turns).
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -18,11 +19,12 @@ use std::sync::Arc;
 use holdover_wire::ResponseClass;
 use holdover_wire::field_name::announces_credential;
 
-use super::item_claims::changes_of;
+use super::item_claims::{ItemClaim, changes_of};
 use super::jobs::Jobs;
 use super::late::{Evidence, LateCall, LateChange, OldAttempt, assigns, is_opaque, may_write};
 use super::result::{Comparison, Difference, Weight, Worker};
 use super::succession::{Rivals, Succession};
+use super::turns::{Turn, TurnComparison};
 use crate::changes::{ItemId, RecordVersions, RowVersions, Versions};
 use crate::check::NotJudged;
 use crate::history::History;
@@ -58,8 +60,8 @@ pub trait Experiment {
     /// The run that has found the successor, in which that is not held either.
     fn rehearsal(&self) -> Arc<History>;
 
-    /// Two runs in which the stalled request and its rival take turns, one in each order. Only a handler's stall has them.
-    fn orders(&self) -> Option<Vec<Arc<History>>>;
+    /// The run in which a stalled handler's request has this turn instead.
+    fn in_turn(&self, turn: Turn) -> Option<Arc<History>>;
 
     /// Fault-free runs with different seeds.
     fn references(&self) -> Vec<Arc<History>>;
@@ -128,6 +130,17 @@ pub struct FieldChange {
     pub with: Option<String>,
 }
 
+impl FieldChange {
+    fn of(difference: &Difference) -> Self {
+        Self {
+            key: difference.key.clone(),
+            field: difference.field.clone(),
+            without: joined(&difference.without),
+            with: joined(&difference.own),
+        }
+    }
+}
+
 struct Judge<'a> {
     rivals: Rivals<'a>,
     succession: &'a Succession,
@@ -167,10 +180,12 @@ impl Judge<'_> {
         if let Some(effect) = breach {
             return Ok(self.broken(effect));
         }
-        if changes.is_empty() && unseen.is_empty() {
-            return self.unchanged();
-        }
-        if let Some(effect) = self.other_result(&changes, &unseen)? {
+        let effect = match self.rivals.jobs.item_claim(self.succession.stall) {
+            Some(item) if item.requests.is_some() => self.unordered_result(item, &changes)?,
+            _ if changes.is_empty() && unseen.is_empty() => return self.unchanged(),
+            _ => self.other_result(&changes, &unseen)?,
+        };
+        if let Some(effect) = effect {
             return Ok(self.broken(effect));
         }
         let may_have_landed = |change: &LateChange| {
@@ -450,11 +465,7 @@ impl Judge<'_> {
         unseen: &[LateCall],
     ) -> Result<Option<StaleEffect>, NotJudged> {
         let twin = self.twin()?;
-        let usual: Vec<_> =
-            self.experiment.references().iter().map(|run| self.snapshot(run)).collect();
-        if usual.is_empty() {
-            return Err(NotJudged::NoReference);
-        }
+        let usual = self.references()?;
         let own = self.snapshot(&self.scenes.end);
         let Succession { stall, second_claim, .. } = self.succession;
         let jobs = self.rivals.jobs;
@@ -468,7 +479,7 @@ impl Judge<'_> {
             own: &own,
             twin: &self.snapshot(&twin),
             unheld: &self.snapshot(&self.experiment.rehearsal()),
-            orders: &[],
+            orders: if self.has_item_claim() { &usual } else { &[] },
             usual: &usual,
             replicas: &self.scenes.end.replicas,
             workers: [worker(jobs.usual.call(stall.claim)), worker(second_claim)],
@@ -478,12 +489,10 @@ impl Judge<'_> {
             personal: &self.succession.lease_request.personal_values,
             was_refused: self.old.calls.iter().any(|late| self.is_refused(late.root)),
         };
-        let items = self.compared_items(changes, &own, !unseen.is_empty());
-        let differences_by = |comparison: &Comparison<'_>| -> Vec<_> {
-            let all =
-                items.iter().map(|(collection, key)| comparison.differences(collection, *key));
-            all.flatten().collect()
-        };
+        let mut differences = Vec::new();
+        for (collection, key) in self.compared_items(changes, &own, !unseen.is_empty()) {
+            differences.extend(comparison.differences(collection, key));
+        }
         let cause = |difference: &Difference| {
             let causes = changes.iter().filter(|change| {
                 change.collection == difference.collection
@@ -494,19 +503,12 @@ impl Judge<'_> {
             });
             causes.min_by_key(|change| change.evidence == Evidence::SharedWithWorker)
         };
-        let mut differences = differences_by(&comparison);
         if self.has_item_claim() {
             let late = self.late_items(changes);
-            let is_late = |difference: &Difference| {
+            differences.retain(|difference| {
                 cause(difference)
                     .is_some_and(|change| late.contains(&(&change.collection, &change.key)))
-            };
-            differences.retain(is_late);
-            if !differences.is_empty() {
-                let orders = &self.orders()?;
-                differences = differences_by(&Comparison { orders, ..comparison });
-                differences.retain(is_late);
-            }
+            });
         }
         // The twin also lacks the worker's housekeeping and next jobs, so a difference alone does not convict it.
         let may_be_other_work = |change: &LateChange| change.evidence == Evidence::SharedWithWorker;
@@ -528,15 +530,9 @@ impl Judge<'_> {
         let shown = differences
             .iter()
             .filter(|one| one.weight == worst.weight && one.collection == worst.collection);
-        let shown = shown.map(|one| FieldChange {
-            key: one.key.clone(),
-            field: one.field.clone(),
-            without: joined(&one.without),
-            with: joined(&one.own),
-        });
         Ok(late.map(|late| StaleEffect {
             collection: Some(worst.collection.clone()),
-            changes: shown.collect(),
+            changes: shown.map(FieldChange::of).collect(),
             versions: cause(worst).and_then(|change| self.versions(change)),
             disk_write: cause(worst).and_then(|change| self.disk_write(change)),
             is_doubtful: worst.weight == Weight::Doubtful,
@@ -550,7 +546,7 @@ impl Judge<'_> {
         let mut others = changes_of(&self.scenes.end);
         others.extend(self.scenes.end.stand_in_changes().into_iter().map(Arc::new));
         others.retain(|change| (stalled_ns..self.scenes.resumed_ns).contains(&change.at_ns));
-        // A store without a log does not say, so the runs in each order decide alone.
+        // A store without a log does not say, so the fault-free runs decide alone.
         let late = changes.iter().filter(|change| {
             (change.logged.as_ref())
                 .is_none_or(|own| others.iter().any(|other| other.is_of_same_item(own)))
@@ -558,14 +554,76 @@ impl Judge<'_> {
         late.map(|change| (&change.collection, &change.key)).collect()
     }
 
-    /// The ends that both attempts reach without an overlap.
-    fn orders(&self) -> Result<Vec<Snapshot>, NotJudged> {
-        let runs = if self.rivals.jobs.rival_requests(self.succession.stall).is_some() {
-            self.experiment.orders().ok_or(NotJudged::UnreadState)?
-        } else {
-            self.experiment.references()
-        };
+    fn references(&self) -> Result<Vec<Snapshot>, NotJudged> {
+        let runs = self.experiment.references();
+        if runs.is_empty() {
+            return Err(NotJudged::NoReference);
+        }
         Ok(runs.iter().map(|run| self.snapshot(run)).collect())
+    }
+
+    /// A request that has not succeeded may also be left undone. A field that no such end has is direct evidence, unless the
+    /// handler has noticed that its lock was gone.
+    fn unordered_result(
+        &self,
+        item: &ItemClaim,
+        changes: &[LateChange],
+    ) -> Result<Option<StaleEffect>, NotJudged> {
+        let Rivals { jobs, stall, .. } = &self.rivals;
+        let own = &self.snapshot(&self.scenes.end);
+        let late = changes.iter().map(|change| change.collection.clone()).collect();
+        let mut collections = item.guarded_collections(jobs.usual.history, &late);
+        collections.retain(|id| match id.kind {
+            CollectionKind::Effects => self.experiment.reads(&id.role),
+            _ => self.experiment.compares(id),
+        });
+        let comparison = TurnComparison {
+            own,
+            usual: &self.references()?,
+            replicas: &self.scenes.end.replicas,
+            collections,
+            claimed: self.claimed_columns(own),
+        };
+        let has_succeeded = item.requests.as_ref().is_some_and(|requests| {
+            self.call(requests.own).delivery.served == Some(ResponseClass::Success)
+        });
+        let undone = (!has_succeeded).then_some(None);
+        let mut by_end = Vec::new();
+        for turn in undone.into_iter().chain([Some(Turn::Last), Some(Turn::First)]) {
+            let end = match turn {
+                Some(turn) => self.experiment.in_turn(turn).ok_or(NotJudged::UnreadState)?,
+                None => self.twin()?,
+            };
+            let differences = comparison.differences(&self.snapshot(&end));
+            if differences.is_empty() {
+                return Ok(None);
+            }
+            by_end.push(differences);
+        }
+        let is_in_each = |difference: &&Difference| {
+            by_end.iter().all(|others| {
+                others.iter().any(|other| {
+                    other.collection == difference.collection && other.field == difference.field
+                })
+            })
+        };
+        let Some(in_turn) = by_end.last() else { return Ok(None) };
+        let direct = in_turn.iter().find(is_in_each);
+        let collection = &direct.unwrap_or(&in_turn[0]).collection;
+        let roots = self.old.calls.iter().filter(|late| late.index == late.root);
+        let late: Vec<_> =
+            roots.map(|late| (self.call(late.root), self.is_refused(late.root))).collect();
+        let has_gone_on = item.goes_on(jobs.usual.history, stall.step, &late);
+        let cause = changes.iter().find(|change| change.collection == *collection);
+        let write = cause.map_or(self.old.calls[0].root, |change| change.call.root);
+        let shown = in_turn.iter().filter(|difference| difference.collection == *collection);
+        Ok(Some(StaleEffect {
+            collection: Some(collection.clone()),
+            changes: shown.map(FieldChange::of).collect(),
+            versions: cause.and_then(|change| self.versions(change)),
+            is_doubtful: direct.is_none() || !has_gone_on,
+            ..self.effect(StaleBreach::Result, write)
+        }))
     }
 
     /// The items that the old attempt has changed, and the others in which that may show. A key of `None` stands for the
@@ -643,12 +701,9 @@ impl Judge<'_> {
     /// The writes for those requests of clients that have waited for the stalled host.
     fn late_requests(&self) -> impl Iterator<Item = &Operation> {
         let history = self.rivals.run.history;
-        // The clients have stopped at the stall of a handler.
-        let may_wait = self.rivals.jobs.rival_requests(self.succession.stall).is_none();
-        let is_late = move |request: &usize| {
+        let is_late = |request: &usize| {
             let request = &history.operations[*request];
-            may_wait
-                && request.host.kind == HostKind::Client
+            request.host.kind == HostKind::Client
                 && request.writes
                 && request.end_ns() >= self.scenes.resumed_ns
         };

@@ -103,7 +103,7 @@ impl TakeoverWording<'_> {
                 format!(
                     "within {waited}, {successor} took it for `{rival}` with {second}, and finished"
                 ),
-                last + ". No order of the two requests ends like this",
+                last,
             ];
         }
         vec![
@@ -111,6 +111,10 @@ impl TakeoverWording<'_> {
             format!("within {waited}, {successor} took over with {second}, {progress}"),
             last,
         ]
+    }
+
+    fn has_rival(&self) -> bool {
+        matches!(self.effect.succession.origin, ClaimOrigin::Handlers(_))
     }
 
     fn name_beside(&self, call: &Operation, other: &Operation) -> String {
@@ -125,20 +129,24 @@ impl TakeoverWording<'_> {
     fn changes(&self) -> impl Iterator<Item = String> {
         let StaleEffect { changes, collection, breach, stalled, .. } = self.effect;
         let name = collection.as_ref().map_or("", |collection| &collection.name);
+        let otherwise = if self.has_rival() {
+            "if the requests take turns".to_owned()
+        } else {
+            format!("if {} never resumes", stalled.host.name)
+        };
         let more = changes.len().checked_sub(CHANGES_SHOWN_MAX + 1);
         let lines = changes.iter().take(CHANGES_SHOWN_MAX).map(move |change| {
             let values = [&change.with, &change.without].map(Option::as_deref);
             let [with, without] = self.shown(name, &change.field, values);
             let place = self.place(name, change);
-            let worker = &stalled.host.name;
             if change.field.is_empty() {
                 let amount = if change.with.is_some() { "more" } else { "less" };
                 format!(
-                    "\n  `{}` ends with {amount} in it than if {worker} never resumes.",
+                    "\n  `{}` ends with {amount} in it than {otherwise}.",
                     shown_name(name, self.secrets)
                 )
             } else if let StaleBreach::Result = breach {
-                format!("\n  {place} ends as {with}, but as {without} if {worker} never resumes.")
+                format!("\n  {place} ends as {with}, but as {without} {otherwise}.")
             } else {
                 format!("\n  {place} went from {without} to {with}.")
             }
@@ -159,7 +167,7 @@ impl TakeoverWording<'_> {
                 let [key, _] = self.shown(collection, "id", [Some(key), None]);
                 format!("`{name}{field}` of the row {key}")
             }
-            None if is_table => format!("`{name}{field}` of a new row"),
+            None if is_table && !self.has_rival() => format!("`{name}{field}` of a new row"),
             _ => format!("`{name}{field}`"),
         }
     }

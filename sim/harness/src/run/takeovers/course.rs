@@ -6,7 +6,7 @@ use holdover_history::History;
 use holdover_history::check::NotJudged;
 use holdover_history::state::read_back::Model;
 use holdover_history::state::{Source, State};
-use holdover_history::takeover::Scenes;
+use holdover_history::takeover::{Scenes, Turn};
 
 use crate::fault::{Fault, PlannedFault, Successor, Trigger};
 use crate::plan::DAY_US;
@@ -28,13 +28,6 @@ type Reading<T> = Result<Result<T, NotJudged>, Finding>;
 pub(super) enum Resumption {
     Resumes,
     Never,
-}
-
-/// The place of a stalled request beside its rival, in a run without the stall.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Turn {
-    First,
-    Last,
 }
 
 pub(super) struct Course<'a> {

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use holdover_history::History;
 use holdover_history::check::{self, DefaultRule, NotJudged, Place, Settings as _};
 use holdover_history::snapshot::{Collection, CollectionKind};
-use holdover_history::takeover::{self, Jobs, Scenes, Succession, Verdict};
+use holdover_history::takeover::{self, Jobs, Scenes, Succession, Turn, Verdict};
 
 use super::Finding;
 use super::execution::Execution;
@@ -32,7 +32,7 @@ use crate::system::references::Rehearsal;
 use crate::wire::{is_named, site_role};
 use crate::world::World;
 pub(crate) use choice::{Candidate, candidates};
-use course::{Course, Resumption, Turn};
+use course::{Course, Resumption};
 use rehearsal::Timers;
 
 /// A takeover that a plan names.
@@ -208,14 +208,9 @@ impl takeover::Experiment for Experiment<'_> {
         Arc::clone(&self.staging.rehearsal.end)
     }
 
-    fn orders(&self) -> Option<Vec<Arc<History>>> {
+    fn in_turn(&self, turn: Turn) -> Option<Arc<History>> {
         let course = self.staging.course();
-        let ends = [Turn::First, Turn::Last].into_iter().map(|turn| {
-            let end =
-                self.references.experiment(|execution| course.perform_in_turn(execution, turn));
-            end?.ok()?.ok()
-        });
-        ends.collect()
+        self.references.experiment(|execution| course.perform_in_turn(execution, turn))?.ok()?.ok()
     }
 
     fn references(&self) -> Vec<Arc<History>> {

@@ -8,8 +8,7 @@ use holdover_wire::Change;
 use super::token::names_of;
 use crate::cause::Rhythm;
 use crate::history::History;
-use crate::operation::HostKind;
-use crate::outside::OutsideWrite;
+use crate::operation::{HostKind, Kind};
 use crate::rows::days::day_of;
 use crate::rows::{RowWrite, TableDifference};
 use crate::text::{Words, is_name};
@@ -128,8 +127,8 @@ fn is_granted(column: &str, numbers: [Option<&str>; 2], steps: u64, runs: [&Hist
     steps <= grants[0].len() as u64 && has_number(0) && has_number(1)
 }
 
-/// Whether a background task updates more than a number in a row, makes an effect, and then updates or removes a row of
-/// the same table. The more is a state or the end of a lease.
+/// Whether a background task updates more than a number in a row, calls another host, and then changes that row in another
+/// way. The more is a state or the end of a lease.
 fn is_file_claim(write: &RowWrite, reference: &History) -> bool {
     if write.call.is_some() || write.access.change != Change::Set {
         return false;
@@ -142,18 +141,23 @@ fn is_file_claim(write: &RowWrite, reference: &History) -> bool {
             .iter()
             .any(|field| table.values_of(field).any(|value| day_of(value).is_some()))
     });
-    let effect = reference
-        .writes
-        .iter()
-        .find(|effect| effect.sending.client == write.writer.name && effect.at_ns >= write.at_ns);
-    let is_acknowledged = |effect: &OutsideWrite| {
-        let next = reference
-            .row_writes
-            .iter()
-            .find(|other| other.at_ns > write.at_ns && other.table == write.table);
-        next.is_some_and(|next| next.at_ns > effect.at_ns && next.access.change != Change::Add)
+    let is_release = |later: &&RowWrite| {
+        later.at_ns > write.at_ns
+            && later.writer.name == write.writer.name
+            && later
+                .changes
+                .iter()
+                .any(|change| write.changes.iter().any(|claimed| claimed.is_of_same_item(change)))
+    };
+    let follows_call = |release: &RowWrite| {
+        reference.operations.iter().any(|call| {
+            call.kind == Kind::Call
+                && call.host.name == write.writer.name
+                && (write.at_ns..release.at_ns).contains(&call.at_ns)
+        })
     };
     (sets_time || !write.names.is_empty())
-        && effect.is_some_and(is_acknowledged)
+        && (reference.row_writes.iter().find(is_release))
+            .is_some_and(|release| release.shape != write.shape && follows_call(release))
         && Attempt::of(reference, write).request.is_none()
 }
