@@ -222,7 +222,26 @@ impl<'a> Comparer<'a> {
             }
             count(found.collections.entry(collection.clone()).or_default(), differences);
         }
+        for named in all.iter().filter(|named| found.expiring.contains_key(&named.collection)) {
+            if let Some(counts) = found.collections.get_mut(&named.collection) {
+                join_by_expiry(counts, named);
+            }
+        }
         found
+    }
+}
+
+/// Keys with an expiry are compared apart from those without, so one that has lost its expiry seems both new and missing.
+fn join_by_expiry(counts: &mut Counts, Named { collection, items, .. }: &Named) {
+    let [new, missing] =
+        [Change::New, Change::Missing].map(|change| Difference::new(collection, "", change));
+    if let ([own, ..], []) = (&items.own[..], &items.usual[..])
+        && let Some(&count) = counts.get(&new)
+        && counts.get(&missing) == Some(&count)
+    {
+        counts.retain(|difference, _| ![&new, &missing].contains(&difference));
+        let change = if own.item.ttl_ns.is_some() { Change::Set } else { Change::Unset };
+        counts.insert(Difference::new(collection, "expiry", change), count);
     }
 }
 

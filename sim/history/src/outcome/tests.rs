@@ -496,6 +496,16 @@ fn a_key_that_expires_counts_if_it_outlasts_the_run() {
 }
 
 #[test]
+fn a_key_that_has_lost_or_gained_its_expiry_is_one_difference() {
+    let lasting = || with_keys(vec![key("ban:7", "spam")]);
+    let expiring = || with_keys(vec![key("ban:7", "spam").expiring(86_400_000)]);
+    let lost = compare(&lasting(), &baseline([expiring(), expiring()]));
+    assert_eq!(words(lost.differences()), "ban:*.expiry Unset");
+    let gained = compare(&expiring(), &baseline([lasting(), lasting()]));
+    assert_eq!(words(gained.differences()), "ban:*.expiry Set");
+}
+
+#[test]
 fn a_key_that_has_not_yet_expired_is_compared_after_a_late_write() {
     let with = |state| with_keys(vec![key("order:7", state).expiring(30 * 86_400_000)]);
     let usual = baseline([with("paid"), with("paid")]);
