@@ -132,6 +132,10 @@ const BANS: &[Ban] = &[
             ("sim/harness/src/system/boots.rs", "a field of a cache that no run reads"),
             ("sim/history/src/history.rs", "fields that cache what follows from their own history"),
             (
+                "sim/history/src/takeover/jobs.rs",
+                "a field that caches the attempts of its own history",
+            ),
+            (
                 "sim/standin/src/openapi/mod.rs",
                 "a field that caches an example of its own description",
             ),
